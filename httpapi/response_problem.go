@@ -230,6 +230,8 @@ func classifyError(err error, write bool) *problem {
 		return &problem{status: http.StatusServiceUnavailable, code: codeNoSigner, cause: err, detail: err.Error()}
 	case errors.As(err, &rejected):
 		return memberProblem(rejected)
+	case errors.Is(err, objstore.ErrSwept):
+		return &problem{status: http.StatusServiceUnavailable, code: codeNotReady, cause: err, detail: objstore.ErrSwept.Error()}
 	case errors.Is(err, tlog.ErrTreeMismatch):
 		return &problem{status: http.StatusInternalServerError, code: codeCorrupt, cause: err,
 			detail: "the stored data does not match the hashes in the ledger tree"}

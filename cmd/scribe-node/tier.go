@@ -19,6 +19,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/storage/diskspace"
 	"github.com/scribe-ledger/scribe/internal/storage/objopen"
 	"github.com/scribe-ledger/scribe/tier"
+	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -89,6 +90,9 @@ func openTier(c config.Config, logger *slog.Logger, registry prometheus.Register
 	}
 	if t.former != nil {
 		store = objstore.Fallback{Store: store, Former: t.former}
+	}
+	if c.Archive.ReadOnly {
+		store = archive.NewLiveStore(store)
 	}
 	t.ranges = wiring.NewRanges(c, store, t.cache, registry)
 	return t, nil

@@ -40,6 +40,8 @@ type environment struct {
 	statusTicks <-chan time.Time                     // paces the status line; nil disables it
 	log         *stderrLog                           // queues stderr for a command that keeps running; nil disables that
 
+	wrapBucket func(objstore.Store) objstore.Store // intercepts the results of openBucket; may be nil
+
 	answerKeeper *client.Client // the client that was given --answer-log, if any
 	drainTime    atomic.Int64   // the nanoseconds that a server needs to finish its calls after a signal
 
@@ -127,6 +129,9 @@ func (env *environment) openBucket(url string) (objstore.Store, error) {
 	store, err := objopen.Store(c.Tier, objopen.Options{FS: vfs.Portable(vfs.NewOS()), Patient: true, Existing: true})
 	if errors.Is(err, objstore.ErrNoBucket) { // only a folder is checked when it is opened
 		err = fmt.Errorf("folder %s does not exist or is not mounted: %w", c.Tier.Dir, objstore.ErrNoBucket)
+	}
+	if err == nil && env.wrapBucket != nil {
+		store = env.wrapBucket(store)
 	}
 	return store, err
 }

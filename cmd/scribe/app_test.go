@@ -20,6 +20,7 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/tlog"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -168,6 +169,8 @@ type testCLI struct {
 	warns    bool   // warnings on standard error are expected
 	login    string // path of the login file
 	fs       vfs.FS
+
+	wrapBucket func(objstore.Store) objstore.Store
 }
 
 func newTestCLI(t *testing.T) (*ledgerServer, *testCLI) {
@@ -182,7 +185,7 @@ func (c *testCLI) run(args ...string) (code int, stdout, stderr string) {
 	var out, errs bytes.Buffer
 	a := newApp(&environment{stdin: strings.NewReader(c.stdin), stderr: &errs, fs: c.fs, lock: vfs.NewOS().LockShared,
 		getenv: func(name string) string { return c.env[name] }, isTerminal: func(any) bool { return c.terminal },
-		readSecret: func() ([]byte, error) { return []byte(c.typed), nil }}, &out, c.login)
+		readSecret: func() ([]byte, error) { return []byte(c.typed), nil }, wrapBucket: c.wrapBucket}, &out, c.login)
 	if c.full {
 		a.out.stdout = fullDisk{}
 	}

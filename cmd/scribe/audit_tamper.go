@@ -197,8 +197,16 @@ func (d *tamperDemo) copyArchive(ctx context.Context, url string) error {
 	if d.keys, err = copied.verifierKeys(ctx); err != nil {
 		return errors.Join(err, objopen.Close(from))
 	}
-	d.files, err = filepath.Glob(filepath.Join(d.dir, "segments", "*.seg"))
-	return errors.Join(err, objopen.Close(from))
+
+	// The copy also has the segments that await a sweep or a publication, which no audit reads.
+	published, err := archive.ReadWithoutWindow(ctx, to, sum.Published)
+	if err != nil {
+		return errors.Join(err, objopen.Close(from))
+	}
+	for _, g := range published.State.Segments {
+		d.files = append(d.files, filepath.Join(d.dir, g.Object.Name))
+	}
+	return objopen.Close(from)
 }
 
 func (d *tamperDemo) auditCopy(ctx context.Context) (*audit.Report, error) {

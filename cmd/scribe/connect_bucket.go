@@ -1,8 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"io"
 	"net/http"
 
 	"github.com/scribe-ledger/scribe/client"
@@ -10,6 +12,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/server/httpserver"
 	"github.com/scribe-ledger/scribe/internal/server/wiring"
 	"github.com/scribe-ledger/scribe/internal/storage/readonly"
+	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
@@ -20,7 +23,8 @@ const bucketHelp = "read from the archive at `URL` instead of a server: s3://buc
 func (env *environment) withArchive(ctx context.Context, store objstore.Store, keys *wiring.KeyStore,
 	do func(*client.Client) error) error {
 	defer keys.Close()
-	a, err := readonly.Open(ctx, store, readonly.Options{Interval: -1, Open: true, KeyStore: keys.Options()})
+	live := archive.NewLiveStore(store)
+	a, err := readonly.Open(ctx, live, readonly.Options{Interval: -1, Open: true, KeyStore: keys.Options()})
 	if err != nil {
 		return err
 	}
@@ -33,6 +37,10 @@ func (env *environment) withArchive(ctx context.Context, store objstore.Store, k
 		return err
 	}
 	err = do(c)
+	if errors.Is(err, io.ErrUnexpectedEOF) {
+		// A response that has begun can only break off, without its cause.
+		err = cmp.Or(live.LastSwept(), err)
+	}
 	if err != nil && keys != nil {
 		// The response names no cause, and there is no node whose health would.
 		return errors.Join(err, keys.Source.Problem())

@@ -24,7 +24,9 @@ func CountShared(ctx context.Context, s objstore.Store, p Latest, tree HashReade
 		var published merkle.Hash
 		if err == nil {
 			tile := merkle.Tile{Index: index, Width: merkle.TileWidthAt(0, index, p.TreeSize)}
-			err = objstore.ReadAt(ctx, s, objstore.TileName(tile), published[:], int64(at)*merkle.HashSize)
+			err = FollowTile(ctx, s, tile, func(name string) error {
+				return objstore.ReadAt(ctx, s, name, published[:], int64(at)*merkle.HashSize)
+			})
 		}
 		switch {
 		case err == nil && own[at] == published:

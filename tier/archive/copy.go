@@ -44,7 +44,7 @@ type copier struct {
 
 	mu   sync.Mutex                 // guards the fields below
 	need map[string]manifest.Object // segment objects referenced by latest and not yet copied
-	// uncopied has the sweepable objects that latest references and the target may lack.
+	// uncopied has the sweepable objects that latest references, and that are neither copied nor failed.
 	uncopied map[string]bool
 	stored   map[string]bool // the objects that this attempt has copied or found in the target
 	result   Copied
@@ -145,8 +145,8 @@ func (c *copier) copyPublication(ctx context.Context) (*Copied, error) {
 	}
 	for name := range c.uncopied {
 		// The target would lack this object, and may lack the one that has replaced it in the source.
-		if IsSwept(ctx, c.from, name) {
-			return nil, sweptError(name)
+		if err := CheckSwept(ctx, c.from, name); err != nil {
+			return nil, err
 		}
 	}
 	if len(c.result.Failed) == 0 && latest.Version > 0 {
@@ -380,8 +380,10 @@ func (c *copier) copyObjects(ctx context.Context, latest Latest) error {
 		}
 		group.Go(func() error {
 			made, err := c.copyObject(ctx, o.Key)
-			if errors.Is(err, objstore.ErrNotFound) && IsSwept(ctx, c.from, o.Key) {
-				return sweptError(o.Key)
+			if errors.Is(err, objstore.ErrNotFound) {
+				if err := CheckSwept(ctx, c.from, o.Key); err != nil {
+					return err
+				}
 			}
 			return c.recordOutcome(ctx, o, made, err, total)
 		})
@@ -389,12 +391,26 @@ func (c *copier) copyObjects(ctx context.Context, latest Latest) error {
 	return group.Wait()
 }
 
-// omitLaterPublications removes the manifests and checkpoints that the source has published since latest. In
-// the target, they would show that its pointer is out of date. Those beyond the source's own pointer stay,
-// because they may be the only record of its newest entries.
+// omitLaterPublications removes the manifests and checkpoints that the source has published since latest, or
+// is publishing. In the target, they would show that its pointer is out of date. The others beyond the
+// source's own pointer stay, because they may be the only record of its newest entries.
 func (c *copier) omitLaterPublications(ctx context.Context, all []objstore.Object, latest Latest) ([]objstore.Object, error) {
-	isLater := func(o objstore.Object) bool { return publishedSizeOf(o.Key) > latest.TreeSize }
-	if latest.Version == 0 || !slices.ContainsFunc(all, isLater) {
+	if latest.Version == 0 {
+		return all, nil
+	}
+
+	isDue := make(map[string]bool) // has every object beyond latest
+	for _, o := range all {
+		if publishedSizeOf(o.Key) <= latest.TreeSize {
+			continue
+		}
+		var err error
+		isDue[o.Key], err = IsPointerDue(ctx, c.from, objstore.LatestName, o.Key)
+		if err != nil {
+			return nil, err
+		}
+	}
+	if len(isDue) == 0 {
 		return all, nil
 	}
 
@@ -406,7 +422,10 @@ func (c *copier) omitLaterPublications(ctx context.Context, all []objstore.Objec
 	if err != nil {
 		return nil, err
 	}
-	return slices.DeleteFunc(all, func(o objstore.Object) bool { return isLater(o) && publishedSizeOf(o.Key) <= now.TreeSize }), nil
+	return slices.DeleteFunc(all, func(o objstore.Object) bool {
+		size := publishedSizeOf(o.Key)
+		return isDue[o.Key] || (latest.TreeSize < size && size <= now.TreeSize)
+	}), nil
 }
 
 // publishedSizeOf returns the tree size in the name of a manifest or a checkpoint, and 0 for any other name.
@@ -438,6 +457,7 @@ func (c *copier) recordOutcome(ctx context.Context, o objstore.Object, made bool
 		// A list is derived from its segment, and the leader that uses the store builds it again.
 		c.result.Omitted = append(c.result.Omitted, CopyError{o.Key, err})
 	case err != nil:
+		delete(c.uncopied, o.Key) // No sweep explains this failure.
 		if err := c.recordFailure(o.Key, err); err != nil {
 			return err
 		}

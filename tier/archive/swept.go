@@ -1,11 +1,14 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
+	"time"
 
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -13,15 +16,21 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// A cluster's sweep and a backup's prune delete objects that newer publications have superseded. A slow
-// reader can therefore miss an object of an intact archive. This file tells that from damage.
+// A ledger keeps publishing while its archive is read, and a cluster's sweep or a backup's prune then
+// deletes the objects that newer publications have superseded. A reader can therefore miss an object
+// of an intact archive, or find a pointer that is about to move. This file alone tells that from
+// corruption.
+//
+// A reader that returns its first error runs under Follow. One that turns errors into findings or
+// responses reads through a LiveStore, so that it never sees a swept object as missing.
 
-// maxPublications limits the publications from which one call of Follow reads.
-const maxPublications = 8
-
-// ErrSwept means that a publication was superseded and partly deleted while it was being read. The archive
-// is not corrupt.
-var ErrSwept = errors.New("archive: a newer publication has replaced the one being read")
+const (
+	// maxPublications limits the publications from which one call of Follow reads.
+	maxPublications = 8
+	// maxPointerDelay is how long a publication may take from one of its last steps to the next. It
+	// allows for retries, and for the difference between the store's clock and the local one.
+	maxPointerDelay = 5 * time.Minute
+)
 
 // isSweepable reports whether name is of a kind that a sweep or a prune deletes: a segment, a manifest,
 // a partial tile or a part of an idempotency window.
@@ -33,20 +42,35 @@ func isSweepable(name string) bool {
 	return notSegment == nil || notManifest == nil || isPartialTile || IsWindowName(name)
 }
 
-// IsSwept reports whether an object is missing, and the newest publication supersedes it. It reports false
-// if it cannot tell.
-func IsSwept(ctx context.Context, s objstore.Store, name string) (isSwept bool) {
+// CheckSwept returns an error that wraps objstore.ErrSwept if an object is missing, and the newest
+// publication supersedes it. It returns the store's error if it cannot tell. It returns nil if the
+// object exists or is lost.
+func CheckSwept(ctx context.Context, s objstore.Store, name string) error {
 	if !isSweepable(name) {
-		return false
+		return nil
+	}
+	return new(objstore.Retry).Do(ctx, func(ctx context.Context) error {
+		_, err := s.Head(ctx, name)
+		switch {
+		case errors.Is(err, objstore.ErrNotFound):
+			return checkMissing(ctx, s, name)
+		case isCorruption(err):
+			return nil
+		}
+		return err
+	})
+}
+
+// checkMissing is CheckSwept for an object that was just found missing. The pointer must be read after
+// the object, because the publication precedes the deletion.
+func checkMissing(ctx context.Context, s objstore.Store, name string) error {
+	if !isSweepable(name) {
+		return nil
 	}
 
-	// After an error, the caller reports the object as it has found it.
-	err := new(objstore.Retry).Do(ctx, func(ctx context.Context) error {
-		if _, err := s.Head(ctx, name); !errors.Is(err, objstore.ErrNotFound) {
-			return err
-		}
-
-		// The pointer is read after the object, because the publication precedes the deletion.
+	// The manifest that supersedes the object can be swept in turn.
+	var isSwept bool
+	err := Follow(ctx, s, func() error {
 		latest, err := ReadLatest(ctx, s)
 		if err != nil {
 			return err
@@ -54,7 +78,17 @@ func IsSwept(ctx context.Context, s objstore.Store, name string) (isSwept bool) 
 		isSwept, err = isSuperseded(ctx, s, latest, name)
 		return err
 	})
-	return err == nil && isSwept
+	switch {
+	case vfs.IsCorrupt(err), errors.Is(err, ErrNothingPublished):
+		// Only an intact publication excuses an object.
+		return nil
+	case err != nil:
+		return err
+	case isSwept:
+		return fmt.Errorf("%w, and %s has been deleted since; try again, and if that keeps happening, raise "+
+			"tier.policy.delete_after, or --prune-after for a backup", objstore.ErrSwept, name)
+	}
+	return nil
 }
 
 // isSuperseded reports whether a sweep or a prune may delete a sweepable object once latest is published.
@@ -79,8 +113,8 @@ func isSuperseded(ctx context.Context, s objstore.Store, latest Latest, name str
 	return !slices.ContainsFunc(p.Window.Parts, func(part WindowPart) bool { return part.Name() == name }), nil
 }
 
-// ExplainSwept returns an error that wraps ErrSwept if err calls an object of s corrupt, and IsSwept
-// excuses that. Otherwise it returns err.
+// ExplainSwept returns the error of CheckSwept if err calls an object of s corrupt, and CheckSwept
+// does not confirm that. Otherwise it returns err.
 func ExplainSwept(ctx context.Context, s objstore.Store, err error) error {
 	corrupt, isCorrupt := errors.AsType[*vfs.CorruptError](err)
 	if !isCorrupt {
@@ -88,25 +122,94 @@ func ExplainSwept(ctx context.Context, s objstore.Store, err error) error {
 	}
 
 	name, isInStore := strings.CutPrefix(corrupt.File, s.Name()+"/")
-	if !isInStore || !IsSwept(ctx, s, name) {
+	if !isInStore {
 		return err
 	}
-	return sweptError(name)
-}
-
-func sweptError(name string) error {
-	return fmt.Errorf("%w, and %s has been deleted since; try again, and if that keeps happening, raise "+
-		"tier.policy.delete_after", ErrSwept, name)
+	return cmp.Or(CheckSwept(ctx, s, name), err)
 }
 
 // Follow calls read, which must begin at the newest publication in s. It calls read again whenever that
-// fails because an object was swept meanwhile. If that keeps happening, the error wraps ErrSwept.
+// fails because an object was swept meanwhile. If that keeps happening, the error wraps
+// objstore.ErrSwept.
 func Follow(ctx context.Context, s objstore.Store, read func() error) (err error) {
 	for range maxPublications {
 		err = ExplainSwept(ctx, s, read())
-		if !errors.Is(err, ErrSwept) {
+		if !errors.Is(err, objstore.ErrSwept) {
 			break
 		}
 	}
 	return err
+}
+
+// FollowTile calls read with the name of a tile's object. If that is a partial tile that has been swept,
+// it calls read again with the full tile, which begins with the same hashes. A reader therefore keeps
+// the tree of its publication, however long it takes.
+func FollowTile(ctx context.Context, s objstore.Store, t merkle.Tile, read func(name string) error) error {
+	name := objstore.TileName(t)
+	err := read(name)
+	if errors.Is(err, objstore.ErrNotFound) {
+		err = cmp.Or(CheckSwept(ctx, s, name), err)
+	}
+	if !errors.Is(err, objstore.ErrSwept) {
+		return err
+	}
+
+	t.Width = merkle.TileWidth
+	return read(objstore.TileName(t))
+}
+
+// A LiveStore is an archive's store, in which Get fails for a swept object with an error that wraps
+// objstore.ErrSwept instead of objstore.ErrNotFound. It is safe for concurrent use.
+type LiveStore struct {
+	objstore.Store
+	lastSwept atomic.Pointer[error]
+}
+
+// NewLiveStore returns a LiveStore that reads s. The caller still owns s.
+func NewLiveStore(s objstore.Store) *LiveStore { return &LiveStore{Store: s} }
+
+// Get implements objstore.Store.
+func (s *LiveStore) Get(ctx context.Context, name string, off, n int64) (*objstore.Reader, error) {
+	r, err := s.Store.Get(ctx, name, off, n)
+	if !errors.Is(err, objstore.ErrNotFound) {
+		return r, err
+	}
+
+	err = cmp.Or(checkMissing(ctx, s.Store, name), err)
+	if errors.Is(err, objstore.ErrSwept) {
+		s.lastSwept.Store(&err)
+	}
+	return nil, err
+}
+
+// LastSwept returns the error of the last Get of a swept object, or nil if there was none.
+func (s *LiveStore) LastSwept() error {
+	if err := s.lastSwept.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+// IsPointerDue reports whether a publication in progress explains why a pointer lags behind the object
+// named written. If it reports false, the pointer may have just moved, so the caller must read the
+// pointer again before it calls that stale.
+func IsPointerDue(ctx context.Context, s objstore.Store, pointer, written string) (bool, error) {
+	var modified [2]time.Time
+	for i, name := range []string{pointer, written} {
+		err := new(objstore.Retry).Do(ctx, func(ctx context.Context) error {
+			o, err := s.Head(ctx, name)
+			modified[i] = o.Modified
+			return err
+		})
+		if errors.Is(err, objstore.ErrNotFound) || isCorruption(err) {
+			return false, nil
+		}
+		if err != nil {
+			return false, storeError(s, "look for "+name, err)
+		}
+	}
+
+	// A pointer that was written after the object, and still lags, was restored from an old copy.
+	wasWrittenLater := modified[0].After(modified[1])
+	return !wasWrittenLater && time.Since(modified[1]) < maxPointerDelay, nil
 }

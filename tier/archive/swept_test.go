@@ -1,6 +1,7 @@
 package archive_test
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"testing"
@@ -13,7 +14,7 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-func TestIsSwept(t *testing.T) {
+func TestCheckSwept(t *testing.T) {
 	w := buckettest.New(t, objstore.NewMem(objstore.MemOptions{}), buckettest.Options{})
 	w.Fill(20)
 	first := w.Publish()
@@ -33,14 +34,15 @@ func TestIsSwept(t *testing.T) {
 		objstore.TileName(merkle.Tile{Width: merkle.TileWidth}):        false,
 		objstore.CheckpointNameAt(first.State.TreeSize):                false,
 	} {
-		if got := archive.IsSwept(t.Context(), vanishingStore{w.Store, name}, name); got != want {
-			t.Errorf("%s is missing; swept: %t", name, got)
+		err := archive.CheckSwept(t.Context(), vanishingStore{w.Store, name}, name)
+		if errors.Is(err, objstore.ErrSwept) != want || (err != nil) != want {
+			t.Errorf("%s is missing: %v", name, err)
 		}
 	}
 
 	w.Fill(20)
 	w.Publish()
-	if archive.IsSwept(t.Context(), w.Store, now.Name) {
+	if archive.CheckSwept(t.Context(), w.Store, now.Name) != nil {
 		t.Error("a superseded manifest that still exists counts as swept")
 	}
 }
@@ -64,7 +66,7 @@ func TestFollowGivesUpWithoutCallingTheArchiveCorrupt(t *testing.T) {
 		_, err = archive.ReadVersion(t.Context(), w.Store, latest)
 		return err
 	})
-	if !errors.Is(err, archive.ErrSwept) || vfs.IsCorrupt(err) {
+	if !errors.Is(err, objstore.ErrSwept) || vfs.IsCorrupt(err) {
 		t.Error(err)
 	}
 }
@@ -111,4 +113,41 @@ func TestCopyOfSegmentsContinuesAfterSweep(t *testing.T) {
 			t.Errorf("the copy lacks entry %d", seq)
 		}
 	})
+}
+
+// A hookedStore calls a function before each Get, which may fail it.
+type hookedStore struct {
+	objstore.Store
+	beforeGet func(key string) error
+}
+
+func (s hookedStore) Get(ctx context.Context, key string, off, n int64) (*objstore.Reader, error) {
+	if err := s.beforeGet(key); err != nil {
+		return nil, err
+	}
+	return s.Store.Get(ctx, key, off, n)
+}
+
+// A swept segment is not lost just because the manifest that replaces it cannot be read.
+func TestSweptSegmentWithoutTheNewerManifest(t *testing.T) {
+	w := buckettest.New(t, objstore.NewMem(objstore.MemOptions{}), buckettest.Options{})
+	w.Fill(20)
+	missing := &vfs.CorruptError{File: w.Store.Name() + "/" + w.Publish().State.Segments[0].Object.Name}
+	denied := errors.New("access denied")
+
+	for want, interfere := range map[error]func() error{
+		denied:            func() error { return denied },
+		objstore.ErrSwept: func() error { w.PublishAndSweep(); return nil },
+	} {
+		newer := w.PublishAndSweep()
+		s := hookedStore{w.Store, func(key string) error {
+			if key == newer.Name {
+				return interfere()
+			}
+			return nil
+		}}
+		if err := archive.ExplainSwept(t.Context(), s, missing); !errors.Is(err, want) || vfs.IsCorrupt(err) {
+			t.Errorf("got %v, want %v", err, want)
+		}
+	}
 }

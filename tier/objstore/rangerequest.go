@@ -59,8 +59,8 @@ func (r *Ranges) recordOutcome(o *SealedObject, err error) error {
 	case err == nil:
 		r.circuit.recordSuccess(o.Name)
 		return nil
-	case errors.As(err, new(*vfs.CorruptError)):
-		r.circuit.recordSuccess(o.Name) // the store is up; only the object is bad
+	case errors.As(err, new(*vfs.CorruptError)), errors.Is(err, ErrSwept):
+		r.circuit.recordSuccess(o.Name) // the store is up; only the object is bad or gone
 		return err
 	case r.ctx.Err() != nil:
 		return &UnavailableError{Object: o.Name, Err: errClosed}

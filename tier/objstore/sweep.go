@@ -11,6 +11,11 @@ import (
 	"time"
 )
 
+// ErrSwept means that a reader of an archive needs an object that a newer publication has superseded,
+// and that has been deleted since. The store works, and the archive is intact. Package archive
+// decides when that is the case.
+var ErrSwept = errors.New("the read was overtaken by a newer publication of the archive")
+
 // SweepOptions configures Sweep. Zero values select the defaults.
 type SweepOptions struct {
 	// Keep reports whether a segment object may still be needed, because the ledger state or a

@@ -75,8 +75,7 @@ type Auditor struct {
 	state   State
 	catalog catalog
 
-	reported  []Finding // by earlier steps
-	undamaged *State    // the state before the last step over a Copy continued past corruption
+	reported []Finding // by earlier steps
 }
 
 // New returns an Auditor that resumes from state, or starts from scratch if state is nil.
@@ -108,6 +107,9 @@ func New(state *State, opts Options) *Auditor {
 	}
 	return a
 }
+
+// startsOver reports whether the next step checks every entry and every kept answer.
+func (a *Auditor) startsOver() bool { return a.state.Audited() == 0 && a.state.answers == nil }
 
 // Close removes the auditor's temporary files.
 func (a *Auditor) Close() error { return a.catalog.close() }

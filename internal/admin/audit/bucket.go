@@ -1,11 +1,9 @@
 package audit
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"io"
-	"slices"
 
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/segfile"
@@ -40,45 +38,41 @@ func OpenBucket(ctx context.Context, store objstore.Store) (*Bucket, error) {
 		b.objects[g.Object.Name] = objstore.SealedObject{Name: g.Object.Name, Bytes: int64(g.Object.Bytes), SHA256: g.Object.SHA256,
 			MetaOffset: int64(g.Object.MetaOffset)}
 	}
-	b.ranges = objstore.NewRanges(store, objstore.RangesOptions{})
+	b.ranges = objstore.NewRanges(archive.NewLiveStore(store), objstore.RangesOptions{})
 	b.tileTree = tileTree{size: b.published.Checkpoint.Size, read: b.readTile}
 	return b, nil
 }
 
-// maxPublications limits the number of publications that one step tries.
-const maxPublications = 3
+// Archive runs Copy on the latest publication in store. If the ledger sweeps a segment that the audit
+// still needs, Archive continues with the newer publication. If that keeps happening, the error wraps
+// objstore.ErrSwept, and the state keeps the progress.
+func (a *Auditor) Archive(ctx context.Context, store objstore.Store) (r *Report, err error) {
+	// Only a step that begins at entry 0 can clear known findings.
+	mustStartOver := a.startsOver() && len(a.state.findings) > 0
 
-// Archive runs Copy on the latest publication in store. A ledger eventually deletes compacted
-// segments and partial tiles after publishing their replacements, so a long audit may find them
-// missing. In that case, Archive continues with the newer publication.
-func (a *Auditor) Archive(ctx context.Context, store objstore.Store) (*Report, error) {
-	b, err := OpenBucket(ctx, store)
-	if err != nil {
-		return nil, err
-	}
-	for n := 1; ; n++ {
-		reported := a.reported
-		r, err := a.Copy(ctx, b)
-		if err = errors.Join(err, b.Close()); err != nil || !hasDamage(r.Findings) || n == maxPublications {
-			return r, err
+	err = archive.Follow(ctx, store, func() error {
+		b, err := OpenBucket(ctx, store)
+		if err != nil {
+			return err
 		}
-		was := b.published.Version
-		if b, err = OpenBucket(ctx, store); err != nil {
-			return r, nil // no newer publication explains the findings
-		}
-		if b.published.Version == was || slices.ContainsFunc(r.Findings, b.stillApplies) {
-			return r, b.Close()
-		}
-		a.state, a.reported = *cmp.Or(a.undamaged, &a.state), reported
-	}
-}
 
-// stillApplies reports whether f, a finding in an older publication, is still valid for publication
-// b. Findings about the tree are no longer valid, and neither are findings about a file that b no
-// longer lists.
-func (b *Bucket) stillApplies(f Finding) bool {
-	_, listed := b.objects[f.File]
-	return !f.Known && f.isDamage() && f.Kind != KindTree && (f.Kind != KindFile || listed)
+		overtaken := r
+		if overtaken != nil && mustStartOver {
+			a.state.restart()
+		}
+		r, err = a.Copy(ctx, b)
+		if overtaken != nil {
+			r.addAttempt(overtaken)
+		}
+		if errors.Is(r.Stopped, objstore.ErrSwept) && r.NewFindings() == 0 {
+			err = r.Stopped // Known findings must not end the audit of new entries.
+		}
+		return errors.Join(err, b.Close())
+	})
+	if errors.Is(err, objstore.ErrSwept) && r != nil && !r.Clean() {
+		return r, nil // An error never hides findings. The report has it as Stopped.
+	}
+	return r, err
 }
 
 // Close releases the resources used for reading.
@@ -117,8 +111,8 @@ func (b *Bucket) Open(_ context.Context, s Segment) (segfile.Source, io.Closer, 
 
 func (b *Bucket) readTile(ctx context.Context, t merkle.Tile) ([]merkle.Hash, error) {
 	data := make([]byte, t.Width*merkle.HashSize)
-	err := objstore.Retry{}.Do(ctx, func(ctx context.Context) error {
-		return objstore.ReadAt(ctx, b.store, objstore.TileName(t), data, 0)
+	err := archive.FollowTile(ctx, b.store, t, func(name string) error {
+		return objstore.Retry{}.Do(ctx, func(ctx context.Context) error { return objstore.ReadAt(ctx, b.store, name, data, 0) })
 	})
 	if errors.Is(err, objstore.ErrNotFound) || errors.Is(err, objstore.ErrRange) {
 		return nil, corruptionf(objstore.TileName(t), "the tile is missing or truncated")

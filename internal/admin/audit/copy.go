@@ -1,7 +1,6 @@
 package audit
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -68,7 +67,6 @@ type copyAudit struct {
 // Copy audits the entries of c from the previous step up to c's checkpoint. Verification failures
 // are findings in the report; an error means that the audit could not be performed.
 func (a *Auditor) Copy(ctx context.Context, c Copy) (*Report, error) {
-	a.undamaged = nil
 	return a.runStep(ctx, c, func() (*Report, error) { return a.copyPass(ctx, c) })
 }
 
@@ -214,9 +212,9 @@ func (s *copyAudit) spansToCompute(g Segment) (spans []span) {
 // saveIfVerified saves the state if everything read so far has been verified. It moves past corruption
 // only at the end of the checkpoint.
 func (s *copyAudit) saveIfVerified() error {
-	if hasDamage(s.r.Findings) && s.p.frontier.Size() == s.p.to.Size && !s.p.ended {
-		s.a.undamaged = cmp.Or(s.a.undamaged, s.a.State())
-	} else if hasDamage(s.r.Findings) || len(s.broken) > 0 {
+	isCorrupt := hasDamage(s.r.Findings)
+	isAtEnd := s.p.frontier.Size() == s.p.to.Size && !s.p.ended
+	if (isCorrupt && !isAtEnd) || (!isCorrupt && len(s.broken) > 0) {
 		return nil
 	}
 	if s.p.proofMissing || len(s.records) > 0 || s.p.frontier.Size() <= s.r.Before || s.p.provenSize != s.p.frontier.Size() {

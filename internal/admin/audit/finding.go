@@ -1,6 +1,7 @@
 package audit
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -143,6 +144,22 @@ func (r *Report) finishWithError(err error) (*Report, error) {
 		return r, err
 	}
 	return r, nil
+}
+
+// addAttempt adds the progress that an earlier attempt at the same step has saved, and the changes of
+// trust that it has accepted.
+func (r *Report) addAttempt(earlier *Report) {
+	r.FormerOrigin = cmp.Or(earlier.FormerOrigin, r.FormerOrigin)
+	if r.NewKeys == nil {
+		r.NewKeys = earlier.NewKeys
+	}
+	if r.Before > earlier.Before {
+		// A compaction's output makes this attempt read some of those entries again.
+		r.Entries = min(r.Entries+r.Before-earlier.Before, r.Checkpoint.Size)
+		r.Records += earlier.Records
+		r.Filters += earlier.Filters
+		r.Before = earlier.Before
+	}
 }
 
 // badProofFinding returns the finding for a source whose proof does not lead to the signed root.

@@ -15,7 +15,7 @@ func (a *Auditor) runStep(ctx context.Context, source Source, pass func() (*Repo
 	logs := openAnswerLogs(a.answerPaths())
 	defer logs.close()
 	attempt := func() (*Report, error) {
-		startsOver := a.state.Audited() == 0 && a.state.answers == nil
+		startsOver := a.startsOver()
 		r, err := a.withIndexes(ctx, source, pass)
 		if s, ok := source.(liveSource); ok && r.isAccepted {
 			r.Newer = max(s.LedgerSize(), r.Checkpoint.Size) - r.Checkpoint.Size
@@ -36,9 +36,7 @@ func (a *Auditor) runStep(ctx context.Context, source Source, pass func() (*Repo
 		a.catalog.remove(0, math.MaxUint64)
 		first := r
 		r, err = attempt()
-		if r.Before > first.Before {
-			r.Entries, r.Before = r.Entries+r.Before-first.Before, first.Before
-		}
+		r.addAttempt(first)
 	}
 	if f, ok := errors.AsType[*Finding](err); ok {
 		r.add(*f)

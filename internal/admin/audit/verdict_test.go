@@ -239,4 +239,37 @@ func TestArchiveSweptMeanwhile(t *testing.T) {
 	r, err := a.Archive(t.Context(), l.Store)
 	testkit.NoError(t, err)
 	requireClean(t, r)
+	if r.Before != 0 || r.Entries != r.Checkpoint.Size {
+		t.Errorf("the report has %d entries after %d, of %d", r.Entries, r.Before, r.Checkpoint.Size)
+	}
+}
+
+// A known finding stays in the report, and does not keep the audit from following a sweep.
+func TestArchiveSweptAfterAFinding(t *testing.T) {
+	l := newLedger(t)
+	for range 2 {
+		l.Fill(300)
+		l.publish()
+	}
+	old, err := l.Store.List(t.Context(), objstore.SegmentPrefix, "", 0)
+	testkit.NoError(t, err)
+	sweep := sync.OnceFunc(func() {
+		l.Compact()
+		l.Fill(10)
+		l.publish()
+		testkit.NoError(t, l.Store.Delete(t.Context(), old.Objects[1].Key))
+	})
+	save := func(s *State) error {
+		if s.Audited() > 0 {
+			sweep()
+		}
+		return nil
+	}
+
+	known := &State{findings: []Finding{{Kind: KindInvariant, Problem: "an earlier violation"}}}
+	r, err := New(known, Options{Keys: []string{l.key.Verifier()}, Save: save}).Archive(t.Context(), l.Store)
+	testkit.NoError(t, err)
+	if len(r.Findings) != 1 || r.NewFindings() != 0 || r.Stopped != nil || r.Audited < 610 {
+		t.Errorf("%+v", r)
+	}
 }

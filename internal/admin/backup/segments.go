@@ -79,12 +79,16 @@ func (t *backupRun) deleteBroken(ctx context.Context, p *archive.Publication) er
 }
 
 // readPublished reads the latest publication without its idempotency window.
-func readPublished(ctx context.Context, store objstore.Store) (*archive.Published, error) {
-	latest, err := archive.ReadLatest(ctx, store)
-	if err != nil {
-		return nil, err
-	}
-	return archive.ReadWithoutWindow(ctx, store, latest)
+func readPublished(ctx context.Context, store objstore.Store) (p *archive.Published, err error) {
+	err = archive.Follow(ctx, store, func() error {
+		latest, err := archive.ReadLatest(ctx, store)
+		if err != nil {
+			return err
+		}
+		p, err = archive.ReadWithoutWindow(ctx, store, latest)
+		return err
+	})
+	return p, err
 }
 
 // trustPublished marks the previous backup's objects as verified if their size and hash in the

@@ -50,7 +50,7 @@ func (o *RestoreOptions) findSurvivors(ctx context.Context, backup objstore.Stor
 		}
 	}
 	if o.Archive != nil && absoluteName(o.Archive.Name()) != absoluteName(backup.Name()) {
-		note(o.Archive, s.examineArchive(ctx, o.Archive, backup, p))
+		note(o.Archive, archive.Follow(ctx, o.Archive, func() error { return s.examineArchive(ctx, o.Archive, backup, p) }))
 	}
 	if o.KeyStore != nil {
 		note(o.KeyStore, s.examineKeyStore(ctx, o.KeyStore, p.Identity.LedgerID))

@@ -121,7 +121,10 @@ func pruneWindows(ctx context.Context, store objstore.Store, p *archive.Publishe
 		if _, err := objstore.ParseManifestName(m.Key); err != nil {
 			continue
 		}
-		w, err := readWindowOf(ctx, store, m.Key)
+		w, err := readWindowOf(ctx, archive.NewLiveStore(store), m.Key)
+		if errors.Is(err, objstore.ErrSwept) {
+			continue // A concurrent backup has pruned the manifest.
+		}
 		if err != nil {
 			return 0, err
 		}

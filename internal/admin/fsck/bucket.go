@@ -64,7 +64,7 @@ type bucketChecker struct {
 	latest   archive.Latest // zero if missing or unreadable
 	streams  *tileReader
 	walk     *tileWalk
-	swept    map[string]bool // the objects whose findings were dropped; guarded by mu while tiles are read
+	swept    map[string]error // by the objects whose findings were dropped; guarded by mu while tiles are read
 
 	// These are nil unless the check is incremental.
 	rotation *rotation
@@ -102,7 +102,8 @@ func newBucketChecker(ctx context.Context, opts BucketOptions) *bucketChecker {
 	b.checker = newChecker(ctx, Options{Dir: opts.Store.Name(), Progress: opts.Progress,
 		WindowEntries: opts.WindowEntries, CacheBytes: opts.CacheBytes})
 	b.guard = &b.mu
-	b.isExcused = b.excuseSwept
+	b.revise = b.reviseSwept
+	b.swept = make(map[string]error)
 	b.advice = advice{segment: remedyObject, manifest: remedyArchiveManifest, all: remedyArchive}
 	b.places = places{manifest: objstore.LatestName, segments: objstore.SegmentPrefix, log: objstore.SegmentPrefix}
 	b.report.Archive = &ArchiveState{}
@@ -230,8 +231,12 @@ func (b *bucketChecker) addUnreadable(name string, err error) {
 	if b.ctx.Err() != nil {
 		return
 	}
-	b.addFinding(Finding{Severity: Unreadable, Kind: KindUnreadable, File: name, Problem: err.Error(),
-		Do: "check the store, its endpoint and the credentials, then run the check again"})
+	b.addFinding(unreadableObject(name, err))
+}
+
+func unreadableObject(name string, err error) Finding {
+	return Finding{Severity: Unreadable, Kind: KindUnreadable, File: name, Problem: err.Error(),
+		Do: "check the store, its endpoint and the credentials, then run the check again"}
 }
 
 // updateCounts applies change to the report's counters under the lock.

@@ -81,8 +81,8 @@ type checker struct {
 	// names the section at an offset of the current segment; nil between segments
 	part  func(offset int64) string
 	guard sync.Locker // guards the report and progress; nil if there is only one goroutine
-	// isExcused reports whether a finding must be dropped. It may be nil.
-	isExcused func(Finding) bool
+	// revise returns the finding to report in place of another, if any. It may be nil.
+	revise func(Finding) (_ Finding, isKept bool)
 
 	done, total int64
 }

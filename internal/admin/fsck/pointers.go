@@ -106,8 +106,10 @@ func (b *bucketChecker) checkManifests() error {
 		case named == "" && (b.state == nil || (b.state.TreeSize == s.TreeSize && len(s.Segments) < len(b.state.Segments))):
 			b.state, b.places.manifest = s, name
 		case named != "" && s.TreeSize > b.latest.TreeSize:
-			b.reportStale(b.latest.TreeSize, "it names a manifest of %d entries, but %s has %d: "+interrupted,
-				b.latest.TreeSize, name, s.TreeSize)
+			if !b.excuseLag(objstore.LatestName, name) {
+				b.reportStale(b.latest.TreeSize, "it names a manifest of %d entries, but %s has %d: "+interrupted,
+					b.latest.TreeSize, name, s.TreeSize)
+			}
 			if b.state == nil {
 				b.state, b.places.manifest = s, name
 			}
@@ -304,13 +306,21 @@ func (b *bucketChecker) checkpointSizes() []uint64 {
 // checkNewest checks the checkpoint object that each publication overwrites as its last step.
 func (b *bucketChecker) checkNewest(own []byte) {
 	const name = objstore.CheckpointName
+	size := b.state.TreeSize
 	note, c, ok := b.readCheckpoint(name)
+	isLagging := ok && c.Size < size
+	isLagExcused := isLagging && b.excuseLag(name, objstore.LatestName)
+	if isLagging && !isLagExcused {
+		note, c, ok = b.readCheckpoint(name) // The publication may have completed since the first read.
+	}
 	if !ok {
 		return
 	}
+
 	b.report.Archive.CheckpointSize, b.report.Archive.CheckpointRoot = c.Size, c.Root.String()
-	size := b.state.TreeSize
 	switch {
+	case isLagExcused:
+		// The same checkpoint has been checked under its size.
 	case c.Size > size:
 		b.reportStale(size, "the newest checkpoint covers %d entries, but the manifest has %d: it is an older manifest", c.Size,
 			size)

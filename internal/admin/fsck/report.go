@@ -134,8 +134,12 @@ func (c *checker) lockReport() (release func()) {
 
 func (c *checker) addFinding(f Finding) {
 	f.File = c.relativePath(f.File)
-	if c.isExcused != nil && c.isExcused(f) {
-		return
+	if c.revise != nil {
+		revised, isKept := c.revise(f)
+		if !isKept {
+			return
+		}
+		f = revised
 	}
 
 	defer c.lockReport()()

@@ -1,6 +1,7 @@
 package fsck
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"strings"
@@ -12,54 +13,68 @@ import (
 
 // This file keeps the publications and the sweep of a running ledger from looking like damage.
 
-// maxRereads limits how often the check moves to a newer manifest, because the one before was swept.
-const maxRereads = 8
-
-// excuseSwept reports whether a finding is about an object that was swept during the check. It is safe for
-// concurrent use.
-func (b *bucketChecker) excuseSwept(f Finding) bool {
-	if f.Severity == Notice || !archive.IsSwept(b.ctx, b.store, f.File) {
-		return false
+// reviseSwept returns the finding to report in place of f, and false if f is about an object that was swept
+// during the check. It is safe for concurrent use.
+func (b *bucketChecker) reviseSwept(f Finding) (_ Finding, isKept bool) {
+	if f.Severity == Notice {
+		return f, true
 	}
 
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.swept == nil {
-		b.swept = make(map[string]bool)
+	err := archive.CheckSwept(b.ctx, b.store, f.File)
+	if errors.Is(err, objstore.ErrSwept) {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		b.swept[f.File] = err
+		return f, false
 	}
-	b.swept[f.File] = true
-	return true
+	if err != nil && f.Severity == Damage {
+		// The store has failed, so it is unknown whether the archive still needs the object.
+		return unreadableObject(f.File, err), true
+	}
+	return f, true
 }
 
 // readNamedManifest reads the manifest that latest names. If that has been swept, it reads latest again.
 func (b *bucketChecker) readNamedManifest() error {
-	for range maxRereads {
+	return archive.Follow(b.ctx, b.store, func() error {
+		if b.swept[b.latest.Manifest] != nil {
+			if err := b.checkPointers(); err != nil {
+				return err
+			}
+		}
 		if b.latest.Manifest == "" {
 			return nil
 		}
 		b.state = b.readManifest(b.latest.Manifest)
-		if !b.swept[b.latest.Manifest] {
-			return nil
-		}
-		if err := b.checkPointers(); err != nil {
-			return err
-		}
-	}
-	return archive.ErrSwept
+		return b.swept[b.latest.Manifest]
+	})
 }
 
-// readTile returns a tile's bytes, and the name of the object that they or the error come from. For a partial
-// tile that has been swept, it reads the beginning of the full tile, so that the check stays complete.
+// readTile returns a tile's bytes, and the name of the object that they or the error come from.
 func (b *bucketChecker) readTile(t merkle.Tile) (data []byte, name string, err error) {
-	name = objstore.TileName(t)
-	data, err = b.readObject(name, tileBytes)
-	if !errors.Is(err, objstore.ErrNotFound) || !archive.IsSwept(b.ctx, b.store, name) {
-		return data, name, err
+	err = archive.FollowTile(b.ctx, b.store, t, func(object string) (err error) {
+		name = object
+		data, err = b.readObject(object, tileBytes)
+		return err
+	})
+	if name != objstore.TileName(t) {
+		data = data[:min(len(data), t.Width*merkle.HashSize)]
 	}
+	return data, name, err
+}
 
-	name = objstore.TileName(merkle.Tile{Level: t.Level, Index: t.Index, Width: merkle.TileWidth})
-	data, err = b.readObject(name, tileBytes)
-	return data[:min(len(data), t.Width*merkle.HashSize)], name, err
+// excuseLag reports whether a pointer may lag behind the object named written without being stale. If so,
+// it adds the reason to the report.
+func (b *bucketChecker) excuseLag(pointer, written string) bool {
+	isDue, err := archive.IsPointerDue(b.ctx, b.store, pointer, written)
+	if err != nil {
+		b.addUnreadable(pointer, err)
+		return true
+	}
+	if isDue {
+		b.addNotice(KindNote, pointer, "", "a publication is in progress: %s is new, and this pointer has yet to move", written)
+	}
+	return isDue
 }
 
 // checkConcurrentPublication withdraws the findings about stale pointers if a publication during the check
@@ -71,7 +86,11 @@ func (b *bucketChecker) checkConcurrentPublication() error {
 	if b.latest.Version == 0 {
 		return nil
 	}
-	now, err := archive.ReadLatest(b.ctx, b.store)
+	var now archive.Latest
+	err := b.retry.Do(b.ctx, func(ctx context.Context) (err error) {
+		now, err = archive.ReadLatest(ctx, b.store)
+		return err
+	})
 	if err != nil || now.Version <= b.latest.Version {
 		return nil
 	}

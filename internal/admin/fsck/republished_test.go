@@ -1,7 +1,10 @@
 package fsck
 
 import (
+	"context"
+	"slices"
 	"testing"
+	"time"
 
 	"github.com/scribe-ledger/scribe/internal/storage/readonly/buckettest"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
@@ -43,5 +46,62 @@ func TestLossDuringSweepIsDamage(t *testing.T) {
 	}})
 	if !r.has(Damage, KindTile, tile) {
 		t.Error(r.text())
+	}
+}
+
+// A pausedStore leaves out the updates of some pointers, like a publisher that has yet to make them.
+type pausedStore struct {
+	objstore.Store
+	pointers []string
+}
+
+func (s *pausedStore) Replace(ctx context.Context, key string, body objstore.Body, etag string, o objstore.PutOptions) (objstore.Object, error) {
+	if slices.Contains(s.pointers, key) {
+		return s.Head(ctx, key)
+	}
+	return s.Store.Replace(ctx, key, body, etag, o)
+}
+
+// A pointer lags during each publication. It is stale only if that lasts, or if it was written last.
+func TestLaggingPointers(t *testing.T) {
+	for name, tc := range map[string]struct {
+		pointers   []string
+		age        time.Duration
+		isRestored bool
+		isClean    bool
+	}{
+		"before latest":         {pointers: []string{objstore.LatestName, objstore.CheckpointName}, isClean: true},
+		"before the checkpoint": {pointers: []string{objstore.CheckpointName}, isClean: true},
+		"interrupted":           {pointers: []string{objstore.LatestName, objstore.CheckpointName}, age: time.Hour},
+		"interrupted later":     {pointers: []string{objstore.CheckpointName}, age: time.Hour},
+		"restored":              {pointers: []string{objstore.LatestName, objstore.CheckpointName}, isRestored: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			now := time.Now().Add(-tc.age)
+			s := &pausedStore{Store: objstore.NewMem(objstore.MemOptions{Now: func() time.Time { return now }})}
+			w := buckettest.New(t, s, buckettest.Options{})
+			w.Fill(20)
+			w.Publish()
+			s.pointers = tc.pointers
+			w.Fill(20)
+			w.Publish()
+			if tc.isRestored {
+				now = now.Add(time.Second)
+				put(t, s, objstore.LatestName, dump(t, s)[objstore.LatestName])
+			}
+
+			if r := checkStore(t, s); r.Clean != tc.isClean {
+				t.Errorf("the source:%s", r.text())
+			}
+
+			// The copy gets its pointers last, and is checked long after. It completes a publication
+			// whose latest has moved.
+			copied := objstore.NewMem(objstore.MemOptions{})
+			_, err := archive.Copy(t.Context(), s, copied, archive.CopyOptions{})
+			testkit.NoError(t, err)
+			if r := checkStore(t, copied); r.Clean != (tc.isClean || len(tc.pointers) == 1) {
+				t.Errorf("the copy:%s", r.text())
+			}
+		})
 	}
 }

@@ -45,7 +45,7 @@ type bucket struct {
 // corruptions found.
 func Archive(ctx context.Context, store objstore.Store, names []string, o Options) (damages int, err error) {
 	in := newInspection(o)
-	ranges := objstore.NewRanges(store, objstore.RangesOptions{})
+	ranges := objstore.NewRanges(archive.NewLiveStore(store), objstore.RangesOptions{})
 	stop := context.AfterFunc(ctx, func() { ranges.Close() }) // cancels reads in flight
 	err = in.showPublished(ctx, &bucket{store: store, ranges: ranges}, names)
 	stop()

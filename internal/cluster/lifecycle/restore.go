@@ -73,7 +73,7 @@ func (p *Process) restore(opts *node.Options) error {
 		}
 
 		err = explainSwept(source, p.open(attempt == 1))
-		if !errors.Is(err, archive.ErrSwept) {
+		if !errors.Is(err, objstore.ErrSwept) {
 			return err
 		}
 		if err := revertRestore(opts.FS, opts.Dir); err != nil {

@@ -24,8 +24,8 @@ type Options struct {
 	// Interval is the time between polls for a newer publication. Default 30 s. If negative, only
 	// Refresh polls.
 	Interval time.Duration
-	// Ranges reads the segments. The caller must close it after the Archive. By default the Archive
-	// creates its own.
+	// Ranges reads the segments, through an archive.LiveStore. The caller must close it after the
+	// Archive. By default the Archive creates its own.
 	Ranges *objstore.Ranges
 	// ReadTimeout limits the read of a tile and, if Ranges is nil, of a range. Default 10 s.
 	ReadTimeout time.Duration
@@ -106,6 +106,7 @@ func Open(ctx context.Context, store objstore.Store, opts Options) (*Archive, er
 	}
 	opts.Logger = cmp.Or(opts.Logger, slog.New(slog.DiscardHandler))
 	opts.ReadTimeout = cmp.Or(opts.ReadTimeout, 10*time.Second)
+	store = archive.NewLiveStore(store)
 	a := &Archive{archiveState: &archiveState{store: store, opts: opts, ranges: opts.Ranges}}
 	if a.ranges == nil {
 		a.ranges = objstore.NewRanges(store, objstore.RangesOptions{Deadline: opts.ReadTimeout, Registerer: opts.Registerer})
@@ -198,7 +199,16 @@ func (a *Archive) Refresh(ctx context.Context) (bool, error) {
 
 var errClosed = errors.New("readonly: closed")
 
-func (a *Archive) loadLatest(ctx context.Context) (bool, error) {
+// loadLatest switches to the newest publication, and reports whether that differs from the current one.
+func (a *Archive) loadLatest(ctx context.Context) (isNew bool, err error) {
+	err = archive.Follow(ctx, a.store, func() (err error) {
+		isNew, err = a.tryLoadLatest(ctx)
+		return err
+	})
+	return isNew, err
+}
+
+func (a *Archive) tryLoadLatest(ctx context.Context) (bool, error) {
 	latest, err := archive.ReadLatest(ctx, a.store)
 	if err != nil {
 		return false, err

@@ -17,6 +17,7 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -44,7 +45,7 @@ func readCurrent[T any](a *Archive, do func(*publication) (T, error)) (T, error)
 		switch {
 		case errors.Is(err, ledger.ErrClosed) && a.current.Load() != e:
 			continue
-		case a.refreshOnCorruption(e, err):
+		case a.refreshOnBadObject(e, err):
 			continue
 		case errors.Is(err, merkle.ErrRange) && a.current.Load() != e:
 			// the checkpoint is newer than this publication
@@ -73,11 +74,11 @@ func (a *Archive) withGate(e *publication) *publication {
 	return &gated
 }
 
-// refreshOnCorruption looks for a newer publication if a read of e hit corruption, and reports
-// whether it found a newer publication. The cluster may have compacted segments, published the
-// result and deleted the old objects before the next scheduled poll.
-func (a *Archive) refreshOnCorruption(e *publication, err error) bool {
-	if !errors.As(err, new(*vfs.CorruptError)) {
+// refreshOnBadObject looks for a newer publication if a read of e hit a swept or corrupt object, and
+// reports whether it found one. The cluster may have compacted segments, published the result and
+// deleted the old objects before the next scheduled poll.
+func (a *Archive) refreshOnBadObject(e *publication, err error) bool {
+	if !errors.Is(err, objstore.ErrSwept) && !vfs.IsCorrupt(err) {
 		return false
 	}
 	if a.current.Load().isSameAs(e) {
@@ -101,14 +102,14 @@ type iterator struct {
 // Err implements ledger.Iterator.
 func (it *iterator) Err() error {
 	err := it.Iterator.Err()
-	it.archive.refreshOnCorruption(it.pub, err)
+	it.archive.refreshOnBadObject(it.pub, err)
 	return err
 }
 
 // Value implements ledger.Iterator.
 func (it *iterator) Value() ([]byte, error) {
 	value, err := it.Iterator.Value()
-	it.archive.refreshOnCorruption(it.pub, err)
+	it.archive.refreshOnBadObject(it.pub, err)
 	return value, err
 }
 

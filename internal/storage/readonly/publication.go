@@ -120,7 +120,8 @@ func (a *Archive) readTile(first uint64, dst []merkle.Hash) error {
 	ctx, cancel := context.WithTimeout(a.ctx, a.opts.ReadTimeout)
 	defer cancel()
 	b := make([]byte, len(dst)*merkle.HashSize)
-	if err := objstore.ReadAt(ctx, a.store, objstore.TileName(tile), b, 0); err != nil {
+	err := archive.FollowTile(ctx, a.store, tile, func(name string) error { return objstore.ReadAt(ctx, a.store, name, b, 0) })
+	if err != nil {
 		return err
 	}
 	for i := range dst {

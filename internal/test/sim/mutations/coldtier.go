@@ -153,7 +153,7 @@ func coldTierMutations() []Mutation {
 		{Bug: 77, Name: "swept-tile-skipped",
 			What: "a copy takes a partial tile that was swept meanwhile for a lost one",
 			Edits: []Edit{{File: "tier/archive/copy.go", In: "func (c *copier) copyPublication(",
-				Old: "if IsSwept(ctx, c.from, name) {", New: "if IsSwept(ctx, c.from, name) && false {"}},
+				Old: "CheckSwept(ctx, c.from, name); err != nil {", New: "CheckSwept(ctx, c.from, name); err != nil && false {"}},
 			Tests: []string{"./tier/archive"}, SkipSim: noArchiveCopy},
 		{Bug: 77, Name: "lost-tile-skipped",
 			What: "a copy is published without a tile that the source has lost",
