@@ -2,9 +2,12 @@ package tier_test
 
 import (
 	"bytes"
+	"errors"
+	"os"
 	"testing"
 
 	"github.com/scribe-ledger/scribe/internal/test/nodetest"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
@@ -62,4 +65,30 @@ func TestSecondClusterLeavesCorruptLatest(t *testing.T) {
 			t.Error("a cluster that does not own the store has written latest")
 		}
 	})
+}
+
+// A pointer that cannot be parsed has lost its version, so the repaired one starts again at 1.
+func TestCopyContinuesAfterRepairOfLatest(t *testing.T) {
+	c := newProduction(t)
+	writeMore(c)
+	publishAll(c)
+	target := objstore.NewMem(objstore.MemOptions{})
+	copyArchive := func(from, to objstore.Store) error {
+		scratch := func() (archive.Scratch, error) { return os.CreateTemp(t.TempDir(), "") }
+		_, err := archive.Copy(t.Context(), from, to, archive.CopyOptions{Scratch: scratch})
+		return err
+	}
+	testkit.NoError(t, copyArchive(c.Store, target))
+
+	object, err := c.Store.Head(t.Context(), objstore.LatestName)
+	testkit.NoError(t, err)
+	_, err = c.Store.Replace(t.Context(), objstore.LatestName, objstore.BytesBody([]byte("garbage")), object.ETag, objstore.PutOptions{})
+	testkit.NoError(t, err)
+	writeMore(c)
+	publishAll(c)
+
+	if err := copyArchive(target, c.Store); !errors.Is(err, archive.ErrBehind) {
+		t.Errorf("source and target swapped: %v", err)
+	}
+	testkit.NoError(t, copyArchive(c.Store, target))
 }

@@ -338,11 +338,26 @@ func (c *copier) readTarget(ctx context.Context, latest *Latest) (now Latest, et
 		// Without the source's version, it is unknown whether the target is newer.
 		return now, etag, c.lostError(objstore.LatestName)
 	}
-	if now != *latest && now.Version >= latest.Version {
-		return now, etag, fmt.Errorf("%w: %s is at published version %d and %s is at %d; check that source and target are not swapped", ErrBehind,
-			c.to.Name(), now.Version, c.from.Name(), latest.Version)
+	if !canReplace(latest, &now) {
+		return now, etag, fmt.Errorf("%w: %s is at published version %d with %d entries, and %s at %d with %d; "+
+			"check that source and target are not swapped",
+			ErrBehind, c.to.Name(), now.Version, now.TreeSize, c.from.Name(), latest.Version, latest.TreeSize)
 	}
 	return now, etag, nil
+}
+
+// canReplace reports whether the source's pointer is at least as new as the target's.
+func canReplace(source, target *Latest) bool {
+	// The repair of a corrupt pointer can restart its versions, but a cluster's tree never shrinks.
+	if source.Owner.Cluster == target.Owner.Cluster {
+		if source.ManifestSHA256 == target.ManifestSHA256 {
+			return true
+		}
+		if source.TreeSize != target.TreeSize {
+			return source.TreeSize > target.TreeSize
+		}
+	}
+	return source.Version > target.Version
 }
 
 // copyObjects copies all immutable objects, apart from the records of publications after latest.
