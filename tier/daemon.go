@@ -82,7 +82,7 @@ func (t *Daemon) newJobs() {
 	t.placement = &placer{env: e, owner: t.owner, disk: t.disk, refills: t.refills, heat: newHeat(),
 		evictionFailures: make(map[string]*failure)}
 	t.archive = &publisher{env: e, owner: t.owner, refills: t.refills}
-	t.sweep = &sweeper{env: e, owner: t.owner, uploads: t.uploads, refills: t.refills, archive: t.archive}
+	t.sweep = &sweeper{env: e, owner: t.owner, disk: t.disk, uploads: t.uploads, refills: t.refills, archive: t.archive}
 	t.requests = &requestQueue{env: e, digests: t.digests, uploads: t.uploads, refills: t.refills, archive: t.archive}
 	t.lag = &lagLimiter{env: e, refills: t.refills, archive: t.archive}
 	t.revocations = &revocationTracker{env: e, archive: t.archive, requests: t.requests}

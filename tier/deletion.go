@@ -112,7 +112,7 @@ func isObjectNeeded(f objectFacts) bool {
 // holdFacts describes who may still read an object that is not needed.
 type holdFacts struct {
 	// hasLaggingMember indicates that a member's log lacks the record of the object's replacement,
-	// because the member is down or behind (holdFor).
+	// because the member is down or behind, or that it cannot switch to the replacement (holdFor).
 	hasLaggingMember bool
 	// sinceLagging is the time since a sweep last found such a member. It is very long if none did.
 	sinceLagging time.Duration

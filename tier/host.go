@@ -54,6 +54,8 @@ type Host struct {
 	// AreUploadsUrgent reports, on the leader, whether another member needs objects so that it can
 	// evict files (Daemon.NeedsUploads). It may be nil.
 	AreUploadsUrgent func() bool
+	// StalledMembers returns, on the leader, the members that cannot write segments, including itself.
+	StalledMembers func() []uint64
 	// NumberedNames reports whether all members support numbered object names
 	// (objstore.SegmentNameN).
 	NumberedNames func() bool

@@ -12,7 +12,7 @@ import (
 
 // A hold names the members for which the sweep keeps objects that the leader no longer references.
 type hold struct {
-	lagging []uint64 // members that do not know of the replacement
+	lagging []uint64 // members that do not know of the replacement, or cannot switch to it
 	lost    []uint64 // members that a failover left behind
 }
 
@@ -21,10 +21,14 @@ type hold struct {
 // the record of the object's replacement, or 0 if it has no replacement.
 //
 // A member whose log lacks that record still reads the object. If that member continued the ledger
-// after a failover or recovery, it would have no other copy of the segment. A lost member may need
-// any object, because the leader does not know its history.
-func holdFor(st *raft.Status, recordedAt uint64, lost []uint64) hold {
+// after a failover or recovery, it would have no other copy of the segment. A stalled member
+// has the record, but cannot list the replacement in its manifest. A lost member may need any object,
+// because the leader does not know its history.
+func holdFor(st *raft.Status, recordedAt uint64, stalled, lost []uint64) hold {
 	h := hold{lost: lost}
+	if recordedAt > 0 {
+		h.lagging = slices.Clone(stalled)
+	}
 	for _, p := range st.Peers {
 		m, _ := st.Members.Get(p.ID)
 		if isPlaceholder := m.Instance == 0 && m.Role.IsNonVoting() && p.Match == 0; isPlaceholder {
@@ -34,6 +38,8 @@ func holdFor(st *raft.Status, recordedAt uint64, lost []uint64) hold {
 			h.lagging = append(h.lagging, p.ID)
 		}
 	}
+	slices.Sort(h.lagging)
+	h.lagging = slices.Compact(h.lagging)
 	return h
 }
 
@@ -55,8 +61,8 @@ type heldObjects struct {
 func (h heldObjects) report() condition.Report {
 	var reasons []string
 	if len(h.lagging) > 0 {
-		reasons = append(reasons, fmt.Sprintf("for members that are down or behind (%s): bring them back, or, only if they "+
-			"are permanently stopped, remove them with scribe leave", humanize.Nodes(h.lagging)))
+		reasons = append(reasons, fmt.Sprintf("for members that are down or behind (%s): bring them back or repair their disks, "+
+			"or, only if they are permanently stopped, remove them with scribe leave", humanize.Nodes(h.lagging)))
 	}
 	if len(h.lost) > 0 {
 		reasons = append(reasons, fmt.Sprintf("for members that a failover left behind (%s): run scribe region failback, or, "+

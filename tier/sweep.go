@@ -19,6 +19,7 @@ import (
 type sweeper struct {
 	*env
 	owner   *ownerChecker
+	disk    *diskGauge
 	uploads *uploader
 	refills *refiller
 	archive *publisher
@@ -127,7 +128,7 @@ func (j *sweeper) noteRecorded(name string) *objectRecord {
 // isHeld applies isObjectHeld to an object that is due for deletion, and counts the objects that
 // are held for members.
 func (j *sweeper) isHeld(o objstore.Object) bool {
-	replacement, lost := j.compactedObject(o.Key), j.host.AwaitedMembers()
+	replacement, stalled, lost := j.compactedObject(o.Key), j.host.StalledMembers(), j.host.AwaitedMembers()
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	st, now, record := j.host.Status(), j.host.Now(), new(objectRecord)
@@ -137,7 +138,11 @@ func (j *sweeper) isHeld(o objstore.Object) bool {
 	if replacement != "" {
 		record = j.noteRecorded(replacement)
 	}
-	h := holdFor(st, record.index, lost)
+	if j.disk.sharesDisk {
+		// The members may be stalled for lack of the space that only this sweep can free.
+		stalled = nil
+	}
+	h := holdFor(st, record.index, stalled, lost)
 	if len(h.lagging) > 0 {
 		record.heldAt = now
 	}

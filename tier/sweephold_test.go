@@ -3,6 +3,7 @@ package tier_test
 import (
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/tier"
+	"github.com/scribe-ledger/scribe/vfs"
 )
 
 // TestSweepWaitsForAbsentMember checks that a partitioned member can read its evicted segments
@@ -21,12 +23,6 @@ func TestSweepWaitsForAbsentMember(t *testing.T) {
 	for _, remedy := range []string{"return", "leave"} {
 		t.Run(remedy, func(t *testing.T) {
 			c := nodetest.NewTierCluster(t, 3, func(o *tier.Options) { o.DeleteAfter = time.Hour }, nil)
-			hours := func(n int) {
-				for range 3 * n {
-					c.Now = c.Now.Add(20 * time.Minute)
-					c.Tick(10)
-				}
-			}
 			c.Fill(3)
 			absent := c.Follower()
 			id := absent.ID()
@@ -46,11 +42,11 @@ func TestSweepWaitsForAbsentMember(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			hours(3)
+			passHours(c, 3)
 			restarted := leader().ID() // the next leader has no contact with the member at all
 			c.Kill(restarted)
 			c.Open(c.Member(restarted))
-			hours(3)
+			passHours(c, 3)
 			if left := c.Objects(); slices.ContainsFunc(inputs, func(name string) bool { return !slices.Contains(left, name) }) {
 				t.Fatalf("of the inputs %q, the store has %q", inputs, left)
 			}
@@ -70,12 +66,59 @@ func TestSweepWaitsForAbsentMember(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			hours(2)
+			passHours(c, 2)
 			c.CheckOneEach()
 			c.CheckAll()
 			if s := leader().TierStatus(); s.Problem != "" {
 				t.Errorf("the leader still reports %q", s.Problem)
 			}
 		})
+	}
+}
+
+// A member that cannot write segments has the record of a compaction, but cannot switch to its output.
+func TestSweepWaitsForMemberThatCannotWriteSegments(t *testing.T) {
+	c := nodetest.NewTierCluster(t, 3, func(o *tier.Options) { o.DeleteAfter = time.Hour }, nil)
+	c.UpgradeAll()
+	c.Fill(3)
+	m, isReadOnly := c.Member(c.Follower().ID()), false
+	m.Hook = func(op vfs.Op) vfs.Decision {
+		if isReadOnly && op.Kind == vfs.OpCreate && strings.Contains(op.Name, "/segments/") {
+			return vfs.Decision{Err: syscall.EROFS}
+		}
+		return vfs.Decision{}
+	}
+	c.Kill(m.ID)
+	c.Restart(m.ID)
+	c.Tick(50)
+	c.EvictAll(m.Node)
+
+	isReadOnly = true
+	leader := c.Leader()
+	for _, w := range leader.Ledger().MergesLeft(true) {
+		if _, err := c.AwaitOutcome(c.BeginCommand(leader, w.Data)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	passHours(c, 4)
+	for key, value := range c.Wrote {
+		if e, err := m.Node.Ledger().Get([]byte(key), ledger.Selector{}); err != nil || string(e.Value) != value {
+			t.Fatalf("%s: %v", key, err)
+		}
+	}
+	if s := leader.TierStatus(); s.Code != condition.SweepHeld {
+		t.Errorf("the leader reports %s: %q", s.Code, s.Problem)
+	}
+
+	isReadOnly = false
+	passHours(c, 3)
+	c.CheckOneEach()
+	c.CheckAll()
+}
+
+func passHours(c *nodetest.TierCluster, hours int) {
+	for range 3 * hours {
+		c.Now = c.Now.Add(20 * time.Minute)
+		c.Tick(10)
 	}
 }

@@ -101,6 +101,7 @@ type memberDisks struct {
 	// Published by the raft loop for any goroutine.
 	fault            atomic.Pointer[string]                // why this leader rejects writes; nil if it does not
 	others           atomic.Pointer[map[uint64]memberDisk] // the map is immutable
+	stalledPeers     atomic.Pointer[[]uint64]              // see listStalled; the slice is immutable
 	areUploadsUrgent atomic.Bool                           // see tier.Host
 }
 
@@ -109,6 +110,7 @@ func (d *memberDisks) reset() {
 	d.reports = nil
 	d.fault.Store(nil)
 	d.others.Store(nil)
+	d.stalledPeers.Store(nil)
 	d.areUploadsUrgent.Store(false)
 	d.resetAt = d.raft.ticks
 	d.isLimitKnown = false
@@ -179,6 +181,7 @@ func (d *memberDisks) updateQuorum() {
 	}
 	others := make(map[uint64]memberDisk)
 	votes := map[uint64]bool{st.ID: !d.space.low.Load()}
+	var stalled []uint64
 	var details []string
 	if detail := d.disk.describeLowDisk(); detail != "" {
 		details = append(details, detail)
@@ -186,6 +189,9 @@ func (d *memberDisks) updateQuorum() {
 	for _, p := range st.Peers {
 		r := d.reports[p.ID]
 		others[p.ID] = memberDisk{r.low, r.speed}
+		if r.speed.isImpaired || r.hasStuckCompaction {
+			stalled = append(stalled, p.ID)
+		}
 		votes[p.ID] = p.Active && !r.low
 		if m, ok := st.Members.Get(p.ID); r.low && ok && !m.Role.IsNonVoting() {
 			details = append(details,
@@ -193,12 +199,25 @@ func (d *memberDisks) updateQuorum() {
 		}
 	}
 	d.others.Store(&others)
+	d.stalledPeers.Store(&stalled)
 	if len(details) == 0 || st.Members.Tally(votes) == raft.VoteWon {
 		d.fault.Store(nil)
 		return
 	}
 	fault := "too few of the running members have disk space: " + strings.Join(details, "; ") + "; free space and retry"
 	d.fault.Store(&fault)
+}
+
+// listStalled returns, on the leader, the members that cannot apply their log, flush or compact. It is
+// safe for concurrent use.
+func (d *memberDisks) listStalled() (stalled []uint64) {
+	if d.syncs.speed().isImpaired || len(d.ledger.StuckCompactions()) > 0 {
+		stalled = append(stalled, d.opts.NodeID)
+	}
+	if peers := d.stalledPeers.Load(); peers != nil {
+		stalled = append(stalled, *peers...)
+	}
+	return stalled
 }
 
 // relayUploadNeeds tells the leader's tier daemon whether a running member needs uploads. A

@@ -308,6 +308,7 @@ func (n *Node) openTier() {
 		Fail:           n.fail,
 	}
 	n.tierHost.AreUploadsUrgent = func() bool { return n.memberDisks.areUploadsUrgent.Load() }
+	n.tierHost.StalledMembers = func() []uint64 { return n.memberDisks.listStalled() }
 	n.tierHost.IsLogBlocked = func() bool { return n.disk.awaitedBytes() > 0 || n.health.isOutOfMemory.Load() }
 	scrub := tier.ScrubOptions{BytesPerSecond: o.ScrubBytesPerSecond, Interval: o.ScrubInterval,
 		ObjectsInterval: o.ScrubObjectsInterval}
