@@ -1,11 +1,13 @@
 package httpapi_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/ledger"
 )
 
 func TestFirstKeyNamesAReservedPrefixInUse(t *testing.T) {
@@ -30,13 +32,17 @@ func TestAccessIsProvenAfterAKeyRecovery(t *testing.T) {
 		t.Fatal(err)
 	}
 	err = c.node.ChangeKeys(t.Context(), "node:1", func(keys *access.Table) (access.Change, error) {
-		return keys.Add(access.RecoveryKey(access.Secret{SHA256: hash}), "", time.Now())
+		return keys.Add(access.RecoveryKey(hash), "", time.Now())
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 
+	first, err := c.node.Ledger().Get([]byte("scribe/audit/keys/root"), ledger.Selector{})
+	if err != nil {
+		t.Fatal(err)
+	}
 	recovered := &caller{c.server, t, secret}
 	shop := recovered.as("shop", "reader", `,"prefixes":["shop/"]`)
-	shop.want(200, "GET /v1/proof/access").has(`\nindex 1\n`)
+	shop.want(200, "GET /v1/proof/access").has(fmt.Sprintf(`\nindex %d\n`, first.Seq))
 }
