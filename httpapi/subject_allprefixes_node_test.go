@@ -221,6 +221,10 @@ func TestErasureCountsRevokedWriters(t *testing.T) {
 		admin.want(200, "POST /v1/admin/tier?evict=1")
 		admin.admin(409, "erase", "customer-7").has("subject_ambiguous", "clinic/ (clinic), shop/ (shop)")
 	}
+
+	admin.as("job", "writer", `,"prefixes":["shop/","clinic/"]`)
+	admin.want(200, "DELETE /v1/admin/keys/job")
+	admin.admin(409, "erase", "customer-7")
 	admin.wantReads(200, "shop/7", "clinic/7")
 	admin.eraseAll(200, "customer-7")
 }

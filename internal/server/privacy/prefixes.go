@@ -152,13 +152,11 @@ func (s *Service) addValuePrefixes(ctx context.Context, status Status, report *p
 
 // listWriters returns the sorted names of the writers of each prefix. A past writer counts only for a
 // prefix that no current one has, so that an access key can be replaced under another name.
-func listWriters(table *access.Table, past map[string]string) map[string][]string {
+func listWriters(table *access.Table, past map[string][]string) map[string][]string {
 	writers := make(map[string][]string)
 	add := func(name string, prefixes []string) {
 		for _, prefix := range prefixes {
-			if i, isListed := slices.BinarySearch(writers[prefix], name); !isListed {
-				writers[prefix] = slices.Insert(writers[prefix], i, name)
-			}
+			writers[prefix] = withName(writers[prefix], name)
 		}
 	}
 	for _, k := range table.Keys() {
@@ -169,12 +167,21 @@ func listWriters(table *access.Table, past map[string]string) map[string][]strin
 	for _, name := range table.Tenants() { // also those without access keys
 		add(name, table.Tenant(name).Prefixes)
 	}
-	for prefix, name := range past {
+	for prefix, names := range past {
 		if writers[prefix] == nil {
-			writers[prefix] = []string{name}
+			writers[prefix] = names
 		}
 	}
 	return writers
+}
+
+// withName returns the sorted names, including name. It does not modify names, which may be shared.
+func withName(names []string, name string) []string {
+	i, isListed := slices.BinarySearch(names, name)
+	if isListed {
+		return names
+	}
+	return slices.Insert(slices.Clip(names), i, name)
 }
 
 // writerName returns the name under which an access key counts as a writer.

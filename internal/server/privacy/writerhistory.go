@@ -8,6 +8,10 @@ import (
 	"github.com/scribe-ledger/scribe/internal/server/feed"
 )
 
+// maxPastWriters limits the names that are remembered for a prefix. Short-lived access keys can each have
+// a new name.
+const maxPastWriters = 32
+
 // A WriterHistory remembers each prefix that a writer's access key has ever had. The key table forgets
 // a revoked access key, but that writer's values remain. A WriterHistory reads each change of an access
 // key once, so it needs the archive only the first time. It is safe for concurrent use.
@@ -17,20 +21,20 @@ type WriterHistory struct {
 
 // pastWriters is immutable once it is stored in a WriterHistory.
 type pastWriters struct {
-	revision uint64            // of the key table
-	byPrefix map[string]string // the name of the last writer that was given the prefix
+	revision uint64              // of the key table
+	byPrefix map[string][]string // the sorted names of the first writers that were given the prefix
 }
 
-// readPastWriters returns the last writer of each prefix, as of the caller's key table. After an error,
+// readPastWriters returns the past writers of each prefix, as of the caller's key table. After an error,
 // it returns those that it has found. The caller must not modify the result.
-func (s *Service) readPastWriters() (map[string]string, error) {
+func (s *Service) readPastWriters() (map[string][]string, error) {
 	table := s.Caller.Table()
 	known := s.WriterHistory.known.Load()
 	if known != nil && known.revision == table.Revision() {
 		return known.byPrefix, nil
 	}
 
-	byPrefix, from := make(map[string]string), uint64(0)
+	byPrefix, from := make(map[string][]string), uint64(0)
 	if known != nil && known.revision < table.Revision() {
 		byPrefix, from = maps.Clone(known.byPrefix), known.revision
 	}
@@ -47,7 +51,9 @@ func (s *Service) readPastWriters() (map[string]string, error) {
 			continue
 		}
 		for _, prefix := range k.Prefixes {
-			byPrefix[prefix] = writerName(k)
+			if len(byPrefix[prefix]) < maxPastWriters {
+				byPrefix[prefix] = withName(byPrefix[prefix], writerName(k))
+			}
 		}
 	}
 	if err := changes.Err(); err != nil {
