@@ -72,6 +72,7 @@ func TestPayErrorsNameTheLine(t *testing.T) {
 		"{\n\"\xff\":1}":        "line 6: the transfers are not valid UTF-8",
 		"{" + adds + "}":        "line 5: invalid transfer: its key is empty",
 
+		`{"key":"t/2","adds":[{"key":"a"}]}`:               "line 5: adds[0] has no amount",
 		`{"key":"text",` + adds + "}":                      "the first is on line 5",
 		`{"leaf_hash":"","state":"missing","transfer":{}}`: "line 5: invalid transfer",
 

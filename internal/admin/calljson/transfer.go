@@ -125,7 +125,10 @@ func (fields *transferFields) toTransfer() (client.Transfer, error) {
 		}
 		transfer.Subject = *fields.Subject.value
 	}
-	for _, add := range fields.Adds {
+	for i, add := range fields.Adds {
+		if add.Amount.Int == nil {
+			return client.Transfer{}, fmt.Errorf("adds[%d] has no amount", i)
+		}
 		transfer.Adds = append(transfer.Adds,
 			client.TransferAdd{Key: add.Key, Amount: add.Amount.Int, Min: add.Min.Int, Max: add.Max.Int, IfExists: add.IfExists})
 	}
