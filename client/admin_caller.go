@@ -16,6 +16,7 @@ const whoamiPath = "/v1/whoami"
 // A callerClaim is what a server states about the client's access, without a proof.
 type callerClaim struct {
 	IsProtected    bool     `json:"protected"`
+	Name           string   `json:"name"` // empty without an access key
 	Prefixes       []string `json:"prefixes"`
 	ReservedPrefix string   `json:"reserved_prefix"`
 }
@@ -75,6 +76,10 @@ func (c *Client) ReservedPrefix(ctx context.Context) (string, error) {
 	}
 
 	prefix := claim.ReservedPrefix
+	if claim.IsProtected && claim.Name == "" {
+		// This route is public, but reports the prefix only to an access key.
+		return "", &Error{Status: http.StatusUnauthorized, Code: CodeUnauthenticated, Detail: "the ledger requires an access key"}
+	}
 	if claim.IsProtected && prefix == "" {
 		// A guess could drop an application's entries, and pass on those of the access keys.
 		return "", &ProtocolError{Path: whoamiPath, Problem: "the node does not report its reserved prefix; upgrade it"}

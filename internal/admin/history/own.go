@@ -45,11 +45,19 @@ func (o OwnRecords) isReserved(key string) bool {
 	return o.reserved != "" && strings.HasPrefix(key, o.reserved)
 }
 
+// predatesProtection reports whether an application wrote e, which is under the reserved prefix, before
+// the first access key reserved that prefix. That is possible if the application deleted the key again.
+// The ledger itself writes only the first access key and its signing keys without a principal.
+func (o OwnRecords) predatesProtection(e *client.Entry) bool {
+	isAboutKeys := access.IsKeyEntry(o.reserved, []byte(e.Key)) || slices.Contains(o.SignersKeys(), e.Key)
+	return e.Principal == "" && !isAboutKeys
+}
+
 // IsOmitted reports whether a copy of the keys under prefix omits e, which must have its value. A copy has
 // the ledger's own records only if its prefix selects them explicitly.
 func (o OwnRecords) IsOmitted(e *client.Entry, prefix string) bool {
 	if o.isReserved(e.Key) {
-		return !o.isReserved(prefix)
+		return !o.isReserved(prefix) && !o.predatesProtection(e)
 	}
 	if e.Key != openSignersKey() || strings.HasPrefix(prefix, access.DefaultPrefix) {
 		return false

@@ -144,3 +144,23 @@ func TestFalseReservedPrefixHidesNothing(t *testing.T) {
 		}
 	}
 }
+
+func TestHistoryFromBeforeThePrefixWasReserved(t *testing.T) {
+	t.Parallel()
+	node := e2e.Start(t, e2e.Options{})
+	k := &e2e.Keyring{T: t, Dir: t.TempDir(), Nodes: []*e2e.Process{node}}
+	k.MustRun("put", otherReserved+"1", "v")
+	k.MustRun("del", otherReserved+"1")
+	keyFile := filepath.Join(k.Dir, "admin.key")
+	k.MustRun("key", "add", "admin", "--role", "admin", "--to", keyFile, "--reserved-prefix", otherReserved)
+
+	want := []string{otherReserved + "1", otherReserved + "1"}
+	if got := exportedKeys(k, "--history", "--access-key-file", keyFile); !slices.Equal(got, want) {
+		t.Errorf("the export has the keys %q, want %q", got, want)
+	}
+
+	out, err := scribeCommand("export", "--endpoint", node.URL("")).CombinedOutput()
+	if err == nil || !strings.Contains(string(out), "requires an access key") {
+		t.Errorf("an export without an access key: %v: %s", err, out)
+	}
+}
