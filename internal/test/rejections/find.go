@@ -32,7 +32,7 @@ var (
 	}
 )
 
-// rules has the packages on which a verdict rests. The Makefile lists them in VERIFIERS.
+// rules has the packages on which a verdict rests. .ci/make/checks.mk lists them in VERIFIERS.
 var rules = map[string]rule{
 	"client":                       {verdicts: proofVerdicts},
 	"internal/admin/audit":         auditRule,

@@ -53,7 +53,7 @@ func TestRun(t *testing.T) {
 // TestMakefileCoversEveryVerifier keeps a package from escaping the check, which skips what the
 // profile lacks.
 func TestMakefileCoversEveryVerifier(t *testing.T) {
-	makefile, err := os.ReadFile("../../../Makefile")
+	makefile, err := os.ReadFile("../../../.ci/make/checks.mk")
 	testkit.NoError(t, err)
 	_, list, _ := strings.Cut(string(makefile), "\nVERIFIERS :=")
 	list, _, _ = strings.Cut(list, "\n#")

@@ -26,6 +26,16 @@ var (
 	makeCall = regexp.MustCompile(`(?m)^[^#\n]*\bmake ([^#\n)]*)`)
 )
 
+// readMakefiles returns the text of the Makefile, followed by the files that it includes.
+func readMakefiles(t *testing.T) string {
+	text := readText(t, "Makefile")
+	included := regexp.MustCompile(`(?m)^include \$\(addprefix (\S+),(.*)\)$`).FindStringSubmatch(text)
+	for name := range strings.FieldsSeq(included[2]) {
+		text += "\n" + readText(t, included[1]+name)
+	}
+	return text
+}
+
 // parseMakefile understands the subset of make's syntax that the Makefile's phony rules use.
 func parseMakefile(text string) makeRules {
 	text = expandVariables(strings.ReplaceAll(text, "\\\n", " "))
@@ -94,7 +104,7 @@ func (r makeRules) reach(targets []string) map[string]bool {
 
 func TestHelpListsTargets(t *testing.T) {
 	t.Chdir(root)
-	text := readText(t, "Makefile")
+	text := readMakefiles(t)
 	rules := parseMakefile(text)
 	for target, rule := range rules {
 		if rule.help == "" {

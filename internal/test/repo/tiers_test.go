@@ -17,7 +17,7 @@ var (
 	tierScripts = []string{".ci/run", ".ci/release-check", ".ci/nightly"}
 
 	// Every target outside these sections of the Makefile is a check.
-	sectionsWithoutChecks = []string{"", "Build and run", "Tiers of checks", "Benchmarks and reports"}
+	sectionsWithoutChecks = []string{"", "Build and run", "Packages and demos", "Tiers of checks", "Benchmarks and reports"}
 
 	// manualRow matches a row of the table of manual checks, which must give a reason.
 	manualRow = regexp.MustCompile("(?m)^\\| `(make [^`]+)` \\|[^|]+\\| \\w[^|]+\\|$")
@@ -43,7 +43,7 @@ func listedTargets(t *testing.T, rules makeRules) map[string]bool {
 
 func TestEveryCheckHasATier(t *testing.T) {
 	t.Chdir(root)
-	rules := parseMakefile(readText(t, "Makefile"))
+	rules := parseMakefile(readMakefiles(t))
 	listed := listedTargets(t, rules)
 	for _, target := range slices.Sorted(maps.Keys(rules)) {
 		rule := rules[target]
@@ -60,7 +60,7 @@ func TestEveryCheckHasATier(t *testing.T) {
 // themselves. A recipe must name their package, set their build tags and match their names.
 func TestEveryTestIsSelected(t *testing.T) {
 	t.Chdir(root)
-	rules := parseMakefile(readText(t, "Makefile"))
+	rules := parseMakefile(readMakefiles(t))
 	var runs []goTestRun
 	listed := listedTargets(t, rules)
 	// These manual checks repeat every suite, and would hide one that no tier runs.

@@ -25,7 +25,7 @@ func toolMistakes(t *testing.T, line string) (wrong []string) {
 	case "go":
 		return goMistakes(t, words)
 	case "make":
-		makefile := e2e.ReadFiles(t, "Makefile")["Makefile"]
+		makefile := strings.Join(slices.Collect(maps.Values(e2e.ReadFiles(t, "Makefile", ".ci/make/*.mk"))), "\n")
 		for _, word := range words[1:] {
 			variable, _, set := strings.Cut(word, "=")
 			if !strings.Contains(makefile, "\n"+word+":") && !(set && strings.Contains(makefile, "$("+variable+")")) {
