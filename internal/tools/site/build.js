@@ -57,7 +57,7 @@ async function buildSite(root, commandsFile, output) {
         config.addTemplate(page.source, markdown, {
           ...page,
           permalink: page.url,
-          layout: page.movedTo ? "moved.njk" : "page.njk",
+          layout: "page.njk",
           // Braces in the manual are text, and not template tags.
           templateEngineOverride: "md",
         });

@@ -17,7 +17,6 @@ import { outline } from "./markdown.js";
  * @property {string} title
  * @property {string} [book]
  * @property {string} [entry] The URL of the navigation's entry that leads to the page.
- * @property {string} [movedTo] The URL to which the page redirects.
  * @property {boolean} [isGenerated]
  *
  * @typedef {Draft & Placement} Page
@@ -27,7 +26,6 @@ import { outline } from "./markdown.js";
 
 const CONTENTS = "docs/README.md";
 const TOPICS_HEADING = "Topics";
-const MOVED = /^This page has moved to \[.*\]\((.+)\)\.\s*$/;
 const GENERATED_MARKER = /<!-- site:(\w+) -->/;
 
 /**
@@ -47,9 +45,7 @@ export function siteUrl(source) {
  */
 function toPage(draft) {
   const title = outline(draft.markdown).find((item) => item.level === 1)?.text ?? draft.source;
-  const page = { ...draft, title, url: siteUrl(draft.source) };
-  const target = MOVED.exec(draft.markdown)?.[1];
-  return target ? { ...page, movedTo: siteUrl(linkedFile(draft.source, target)) } : page;
+  return { ...draft, title, url: siteUrl(draft.source) };
 }
 
 /**
@@ -132,13 +128,11 @@ export function readManual(root, generated) {
     if (href) addFile(linkedFile(CONTENTS, href), text);
   }
 
-  const unlisted = readdirSync(posix.join(root, "docs"), { recursive: true, encoding: "utf8" })
+  const missing = readdirSync(posix.join(root, "docs"), { recursive: true, encoding: "utf8" })
     .map((name) => `docs/${name}`)
-    .filter((source) => source.endsWith(".md") && !pages.has(source))
-    .map(read);
-  const missing = unlisted.filter((page) => !page.movedTo).map((page) => page.source);
+    .filter((source) => source.endsWith(".md") && !pages.has(source));
   if (missing.length > 0) {
     throw new Error(`no book has ${missing.join(", ")}; add a link to a section of ${CONTENTS}`);
   }
-  return { pages: [...pages.values(), ...unlisted], books };
+  return { pages: [...pages.values()], books };
 }

@@ -20,7 +20,7 @@ export async function writeSearchIndex(output, pages) {
     const { index, errors } = await pagefind.createIndex();
     if (!index) throw new Error(`cannot create the search index: ${errors.join("; ")}`);
 
-    // The table of contents and the redirects are in no book.
+    // The table of contents is in no book.
     for (const page of pages.filter((page) => page.book)) {
       const html = readFileSync(join(output, page.url), "utf8");
       const article = html.slice(html.indexOf("<article>"), html.lastIndexOf("</article>"));

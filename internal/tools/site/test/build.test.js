@@ -12,7 +12,6 @@ const REPOSITORY = {
   "docs/README.md": "# Contents\n## Manual\n### Guides\n[a](a.md) [b](guides/b.md)\n## Topics\n",
   "docs/a.md": "# A\n## Use `--keys_only`, *now*?\n## Again\n## Again\n",
   "docs/guides/b.md": "# B\n",
-  "docs/old.md": "This page has moved to [guides/b.md](guides/b.md).\n",
   "examples/README.md": "# Examples\n",
 };
 
@@ -47,8 +46,6 @@ test("links lead to pages with GitHub's anchors, and to source files on GitHub",
   assert.match(page, /href="https:\/\/github\.com\/.*\/blob\/main\/examples\/README\.md#examples"/);
   assert.match(page, /<!-- test:sample -->/);
   assert.match(page, /\{\{ x \}\}/);
-  assert.doesNotMatch(page, /old\.html/);
-  assert.match(readFileSync(join(site, "old.html"), "utf8"), /url=guides\/b\.html/);
 });
 
 test("the build fails, and names every broken link", (t) => {
