@@ -33,11 +33,7 @@ func TestAuditEventNames(t *testing.T) {
 		ring := protectModel(t, m)
 		var got []string
 		api := New(Options{Backend: Always(m), Audit: func(e AuditEvent) { got = append(got, e.Event) }})
-		caller := "admin"
-		if path == "/v1/proof/extract" { // requires prefixes
-			caller = "reader-own"
-		}
-		if doRequest(api, pattern, "{}", bearer(ring[caller])); !slices.Equal(got, want) {
+		if doRequest(api, pattern, "{}", bearer(ring["admin"])); !slices.Equal(got, want) {
 			t.Errorf("%s is recorded as %q, want %q", pattern, got, want)
 		}
 	}

@@ -30,8 +30,6 @@ type accessKeyJSON struct {
 	OpenTenants    bool   `json:"open_tenants,omitempty"`
 	NeedsRotation  bool   `json:"needs_rotation,omitempty"` // lists only
 
-	LastFrozenUse time.Time `json:"last_frozen_use,omitzero"` // lists only
-
 	Key             string    `json:"key,omitempty"`             // the secret, which is returned only once
 	PreviousExpires time.Time `json:"previous_expires,omitzero"` // rotation only
 }
@@ -58,24 +56,17 @@ func (h keysHandler) listKeys(c *call) error {
 		return err
 	}
 	out, hasExtracts := make([]accessKeyJSON, 0, len(keys.Keys())), featureLevel(h.backend) >= access.LevelTenants
-	var lastUses map[string]time.Time
-	var unreported []uint64
-	if keys != nil {
-		lastUses, unreported = c.frozen.queryMembers(c.req.Context(), c.backend)
-	}
 	for _, k := range keys.Keys() {
 		if !c.auth.canManageKey(keys, &k) {
 			continue
 		}
 		listed := accessKeyOf(&k)
-		listed.LastFrozenUse = lastUses[k.Name]
 		listed.NeedsRotation = hasExtracts && len(k.Prefixes) > 0 && !k.Extracts && !k.NeighborProofs
 		out = append(out, listed)
 	}
 	return c.resp.encodeJSON(http.StatusOK, struct {
-		Keys       []accessKeyJSON `json:"keys"`
-		Unreported []uint64        `json:"unreported_members,omitempty"`
-	}{out, unreported})
+		Keys []accessKeyJSON `json:"keys"`
+	}{out})
 }
 
 // addKey serves POST /v1/admin/keys. If the client generated the secret, the request is idempotent.

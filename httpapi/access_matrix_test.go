@@ -78,9 +78,6 @@ var accessMatrix = []struct{ request, body, in string }{
 	{"POST /v1/proof/audit", "x", "reader writer auditor confirmer admin reader-own writer-own auditor-own"},
 	{"POST /v1/audits", "x", "reader writer confirmer admin"},
 	{"GET /v1/audits", "", inspectorsAndOperators},
-	{"POST /v1/proof/extract", "x", "reader-own writer-own auditor-own"},
-	{"GET /v1/proof/changes?prefix=own/&at_least=1", "", "reader reader-own writer writer-own auditor auditor-own confirmer admin"},
-	{"GET /v1/proof/changes?prefix=foreign/&at_least=1", "", "reader writer auditor confirmer admin"},
 	{"GET /v1/proof/erasure/none", "", "reader reader-own writer writer-own auditor auditor-own confirmer admin"},
 	{"POST /v1/proof/erasure", "{}", "reader reader-own writer writer-own auditor auditor-own confirmer admin"},
 	{"GET /checkpoint", "", "reader reader-own writer writer-own auditor auditor-own confirmer admin"},
@@ -284,8 +281,7 @@ func TestMatrixDetectsWrongPermissions(t *testing.T) {
 	for route, spec := range declaredRoutes() {
 		for hole := access.Permission(0); hole <= access.Provision; hole++ {
 			needs := []access.Permission{hole}
-			// The handler of extracts requires prefixes, which only the roles with Inspect can have.
-			if lets(needs) == lets(spec.needs) || route == "POST /v1/proof/extract" && hole == access.AnyKey {
+			if lets(needs) == lets(spec.needs) {
 				continue
 			}
 			injected++

@@ -88,9 +88,8 @@ func (m *markedLedger) valueReads() map[string][]string {
 		"POST /v1/subjects/records":  {` {"subject":"annabel","tenant":"t"}`},
 		"GET /v1/proof/latest/{key}": {"t/plain?value=1", "t/private?value=1&tail=1"},
 		"GET /v1/proof/evidence":     {"?prefix=t/&values=1&neighbors=1", "?prefix=t/&values=1&history=1&extract=1"},
-		"GET /v1/proof/index/{name}": {query, query + "&extract=1", query + view, query + "&extract=1" + view},
+		"GET /v1/proof/index/{name}": {query, query + "&extract=1", query + view},
 		"POST /v1/proof/state":       states,
-		"POST /v1/proof/extract":     states,
 		"POST /v1/proof/answer": {"?values=1 " + string(included.Append(nil)),
 			ask(stateproof.Question{Kind: stateproof.AskKeys, Keys: []stateproof.KeyAt{{Key: "t/private"}}}),
 			ask(stateproof.Question{Kind: stateproof.AskRange, Span: span, Limit: 9}),
@@ -114,7 +113,6 @@ func (m *markedLedger) readsWithoutValues() map[string][]string {
 		"GET /v1/proof/history/{key}": {"t/plain"},
 		"GET /v1/proof/range":         {"?prefix=t/"},
 		"GET /v1/proof/evidence":      {"?prefix=t/&neighbors=1"},
-		"GET /v1/proof/changes":       {fmt.Sprint("?prefix=t/&from=0&at_least=", m.root.node.Ledger().NextSeq())},
 		"GET /v1/proof/consistency":   {"?from=1"},
 		"GET /tile/{tile}":            {"entries/000.p/9"},
 	}
@@ -166,11 +164,10 @@ type checkedReply struct {
 // check sends a request, and checks that exactly the returned markers are logged.
 func (m *markedLedger) check(request, accept string) checkedReply {
 	c, name, headers := m.root, "root", []string{"Accept: " + accept, "Traceparent: trace"}
-	isExtract := strings.HasPrefix(request, "POST /v1/proof/extract")
-	if isExtract || strings.HasPrefix(request, "GET /v1/idempotency") {
+	if strings.HasPrefix(request, "GET /v1/idempotency") {
 		c, name = m.tenant, "app"
 	}
-	if isExtract || strings.HasPrefix(request, "POST /v1/proof/state") {
+	if strings.HasPrefix(request, "POST /v1/proof/state") {
 		headers = append(headers, "Content-Type: "+stateproof.MediaType)
 	} else if strings.HasPrefix(request, "POST /v1/proof/answer") {
 		headers = append(headers, "Content-Type: "+stateproof.AnswerMediaType)

@@ -115,9 +115,6 @@ func (a *API) queryMember(ctx context.Context, b Backend, id uint64, target stri
 // ServeRelayed serves a request that another member has authorized, and returns the encoded
 // response. It returns nil if target cannot be relayed. It must be called only for members.
 func (a *API) ServeRelayed(ctx context.Context, target string) (result []byte) {
-	if target == frozenUseTarget {
-		return a.metrics.frozen.encodeResponse()
-	}
 	path, _, _ := strings.Cut(target, "?")
 	rt := a.relayedRoutes[path]
 	if rt == nil {

@@ -137,9 +137,6 @@ func (h proofHandler) routes() []routeSpec {
 		{pattern: "GET /v1/proof/range", class: classRangeProof, handler: on(proofHandler.proveRange),
 			needs: anyOf(access.InspectNeighbors), homeName: "complete",
 			params: paramNames("prefix start end as_of as_of_seq as_of_time compact", pageParams, freshParams)},
-		{pattern: "GET /v1/proof/changes", class: classRangeProof, handler: on(proofHandler.proveChanges),
-			needs:  anyOf(access.Inspect),
-			params: paramNames("prefix from at_least as_of_time view", freshParams)},
 		// Values require ReadStored. Evidence that is not an extract requires InspectNeighbors.
 		{pattern: "GET /v1/proof/evidence", class: classEvidence, handler: on(proofHandler.proveEvidence),
 			needs: anyOf(access.Inspect), homeName: "evidence",
@@ -148,7 +145,7 @@ func (h proofHandler) routes() []routeSpec {
 		{pattern: "GET /v1/proof/index/:name", class: classRangeProof, handler: on(proofHandler.proveIndex),
 			needs: anyOf(access.ReadStored),
 			params: paramNames("extract total eq from to history values as_of as_of_seq as_of_time",
-				"limit reverse start end supplement view current", freshParams)},
+				"limit reverse start end supplement view", freshParams)},
 		// The tail can contain any key. Values require ReadStored.
 		{pattern: "POST /v1/proof/state", class: classStateProof, handler: on(proofHandler.proveState),
 			needs: anyOf(access.InspectAll), audit: notAudited, common: true,
@@ -157,9 +154,6 @@ func (h proofHandler) routes() []routeSpec {
 		{pattern: "POST /v1/proof/answer", class: classStateProof, handler: on(proofHandler.proveAnswer),
 			needs: anyOf(access.Inspect), audit: notAudited, common: true,
 			params: paramNames(freshParams, "values ledger_tree")},
-		{pattern: "POST /v1/proof/extract", class: classStateProof, handler: on(proofHandler.proveScope),
-			needs: anyOf(access.Inspect), audit: notAudited,
-			params: paramNames(freshParams)},
 
 		{pattern: "POST /v1/proof/audit", class: classEvidence, handler: on(proofHandler.proveAudit),
 			needs: anyOf(access.Inspect), audit: notAudited},

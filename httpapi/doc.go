@@ -33,7 +33,6 @@
 //	evidence     evidence files
 //	admin        operator actions
 //	status       health, cluster status and metrics
-//	frozen       live extracts, which only clients without signed answers request
 //
 // # Invariants
 //

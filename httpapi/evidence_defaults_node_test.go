@@ -20,6 +20,7 @@ func TestEvidenceHasNeighborsOnlyOnRequest(t *testing.T) {
 		c.want(400, request+form).has("extract=1", "neighbors=1")
 	}
 	c.want(400, request+"&extract=1&neighbors=1").has("exclude each other")
+	c.want(400, "GET /v1/proof/index/i?extract=1&view=").has("extract and view exclude each other")
 
 	for neighbors, want := range map[bool][]string{false: nil, true: {"customers/41/debt", "customers/43/fraud"}} {
 		f, err := c.client().MakeEvidence(t.Context(), client.EvidenceOptions{Prefix: "customers/42/", Neighbors: neighbors})

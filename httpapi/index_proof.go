@@ -28,8 +28,6 @@ type indexProofRequest struct {
 	held  *stateproof.Held // nil unless a state proof is requested
 
 	supplement index.Supplement // of the index
-	atLeast    uint64           // the parameter as_of, for an extract
-	isCurrent  bool             // an extract must cover the whole ledger
 	facts      listFacts
 }
 
@@ -57,7 +55,6 @@ func (h proofHandler) proveIndex(c *call) error {
 	}
 	r.opts.Bytes, r.opts.Progress = h.opt.MaxPageBytes/2, r.meter.progress
 	defer c.usage.expansion.release()
-	r.atLeast = size
 	if r.node != nil {
 		return r.coveringErasures(r.proveFromExtract)
 	}
@@ -167,7 +164,7 @@ func unprovableInArchive(remedy string) *problem {
 // parse reads the parameters that do not depend on the definition.
 func (r *indexProofRequest) parse(q *query) error {
 	c := &r.claim
-	var errs [10]error
+	var errs [9]error
 	var at pin
 	var values index.Query
 	c.Index, errs[0] = parseIndexName(r.c)
@@ -179,9 +176,11 @@ func (r *indexProofRequest) parse(q *query) error {
 	at, errs[6] = q.parseReadPoint()
 	r.held, errs[7] = q.parseView()
 	errs[8] = r.parseForm(q)
-	r.isCurrent, errs[9] = q.getBool("current")
 	if err := cmp.Or(errs[:]...); err != nil {
 		return err
+	}
+	if r.node != nil && r.held != nil {
+		return badRequest("extract and view exclude each other; POST /v1/proof/answer proves a page without other keys")
 	}
 	if at.byTime {
 		return badRequest("this route does not support as_of_time; use as_of_seq")
@@ -275,10 +274,10 @@ func (r *indexProofRequest) send(p *ledger.IndexProof) error {
 	return r.sendDocument(dst, &p.Evidence, c.Values)
 }
 
-// proveFromExtract records the answer or a page of it as an extract, and sends the proof.
+// proveFromExtract records the answer as an extract, and sends its evidence file.
 func (r *indexProofRequest) proveFromExtract() error {
-	if r.held == nil && (r.opts.Limit > 0 || r.opts.Reverse || !r.isWhole(r.opts.Span)) {
-		return badRequest("with extract=1, the parameters limit, reverse, start and end require view")
+	if r.opts.Limit > 0 || r.opts.Reverse || !r.isWhole(r.opts.Span) {
+		return badRequest("extract=1 proves the whole answer, so it excludes limit, reverse, start and end")
 	}
 	opts, err := r.extractOptions()
 	if err != nil {
@@ -287,10 +286,6 @@ func (r *indexProofRequest) proveFromExtract() error {
 	if err := r.c.admitScan(); err != nil {
 		return err
 	}
-	if r.held != nil {
-		return r.sendExtractPage(opts)
-	}
-	opts.AtLeast = opts.Query.Size // a file also shows that its definition is current
 	e, err := r.node.Ledger().ExtractAnswer(r.c.req.Context(), opts, r.record, r.cosignedCheckpoint)
 	if err != nil {
 		return extractError(err)
@@ -298,17 +293,14 @@ func (r *indexProofRequest) proveFromExtract() error {
 	return r.send(&ledger.IndexProof{Evidence: *e, Span: r.whole, Size: opts.Query.AsOf + 1})
 }
 
-// extractOptions limits the query to the caller's keys. For a first page, it counts the uncovered documents.
+// extractOptions limits the query to the caller's keys, and counts the uncovered documents.
 func (r *indexProofRequest) extractOptions() (ledger.QueryExtractOptions, error) {
 	o, size := &r.opts, r.backend.NextSeq()
 	terms := index.Query{Eq: r.claim.Eq, From: r.claim.From, To: r.claim.To}
 	reach := o.Definition.Reach(terms)
-	opts := ledger.QueryExtractOptions{Terms: terms, Whole: r.whole, AtLeast: r.atLeast, Values: o.Values, Limit: o.Limit, Bytes: o.Bytes, Progress: o.Progress,
+	opts := ledger.QueryExtractOptions{Terms: terms, Values: o.Values, Progress: o.Progress,
 		Query: ledger.IndexQuery{Index: o.Definition, Span: o.Span, Supplement: r.supplement, Reach: reach.Results, Size: size,
-			AsOf: min(size, cmp.Or(o.AtMost, size)) - 1, History: o.History, Reverse: o.Reverse, KeysOnly: true, Yield: r.c.turn.yield}}
-	if o.Limit > 0 {
-		opts.Query.MaxWork = r.c.queryWorkLimit()
-	}
+			AsOf: min(size, cmp.Or(o.AtMost, size)) - 1, History: o.History, KeysOnly: true, Yield: r.c.turn.yield}}
 	if r.c.auth.hasPrefixes() {
 		scope, isVisible := r.c.auth.scope().Narrow(o.Definition.Prefix)
 		if !isVisible {
@@ -316,13 +308,10 @@ func (r *indexProofRequest) extractOptions() (ledger.QueryExtractOptions, error)
 		}
 		opts.Scope, opts.Query.Prefixes = scope, scope
 	}
-	if err := r.preferHeldState(&opts); err != nil {
-		return opts, err
-	}
-	if !r.supplement.Exists || !r.isWhole(o.Span) {
+	if !r.supplement.Exists {
 		return opts, nil
 	}
-	count, err := countUncovered(r.c, opts.Query, reach.Uncovered, countOptions{isForFile: r.held == nil})
+	count, err := countUncovered(r.c, opts.Query, reach.Uncovered, countOptions{isForFile: true})
 	if err != nil {
 		return opts, err
 	}

@@ -670,51 +670,6 @@ paths:
           content:
             application/vnd.scribe.answer: {schema: {type: string, format: binary}}
         default: {$ref: '#/components/responses/Problem'}
-  /v1/proof/extract:
-    post:
-      operationId: proveExtract
-      summary: Prove keys, ranges and histories within the access key's prefixes
-      description: The proof shows no other entry; see docs/reference/format/extract.md.
-      parameters:
-        - $ref: '#/components/parameters/consistency'
-        - $ref: '#/components/parameters/max_staleness'
-        - $ref: '#/components/parameters/If-Position'
-      requestBody:
-        required: true
-        content:
-          application/vnd.scribe.state-proof: {schema: {type: string, format: binary}}
-      responses:
-        '200':
-          description: The state proof.
-          headers:
-            X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
-            X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
-          content:
-            application/vnd.scribe.state-proof: {schema: {type: string, format: binary}}
-        default: {$ref: '#/components/responses/Problem'}
-  /v1/proof/changes:
-    get:
-      operationId: proveChanges
-      summary: Prove the puts and deletes of a prefix from a seq on
-      description: The proof shows no other entry; see docs/reference/format/extract.md.
-      parameters:
-        - $ref: '#/components/parameters/consistency'
-        - $ref: '#/components/parameters/max_staleness'
-        - $ref: '#/components/parameters/If-Position'
-        - {name: prefix, in: query, description: Required unless the access key has prefixes., schema: {type: string}}
-        - {name: from, in: query, description: The first seq., schema: {type: integer, minimum: 0}}
-        - {name: at_least, in: query, description: The size that the node must have., schema: {type: integer, minimum: 1}}
-        - {name: as_of_time, in: query, description: Prove the number of entries up to this time instead., schema: {type: string}}
-        - {name: view, in: query, description: The client's view in unpadded base64url., schema: {type: string}}
-      responses:
-        '200':
-          description: The state proof.
-          headers:
-            X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
-            X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
-          content:
-            application/vnd.scribe.state-proof: {schema: {type: string, format: binary}}
-        default: {$ref: '#/components/responses/Problem'}
   /v1/proof/latest/{key}:
     get:
       operationId: proveLatest
@@ -896,13 +851,12 @@ paths:
         - $ref: '#/components/parameters/extract'
         - $ref: '#/components/parameters/total'
         - {name: view, in: query, allowEmptyValue: true, schema: {type: string},
-           description: "Respond with a state proof, for a client that holds this view. It is in unpadded base64url, and can be empty."}
+           description: "Respond with a state proof, for a client that holds this view. It is in unpadded base64url, and can be empty. It excludes extract."}
         - $ref: '#/components/parameters/as_of'
         - $ref: '#/components/parameters/as_of_seq'
         - $ref: '#/components/parameters/rejected_as_of_time'
         - $ref: '#/components/parameters/consistency'
         - $ref: '#/components/parameters/max_staleness'
-        - {name: current, in: query, description: 'With extract and view, cover the whole ledger even if nothing has changed since as_of.', schema: {$ref: '#/components/schemas/Flag'}}
       responses:
         '200':
           description: The document.
@@ -3433,7 +3387,6 @@ components:
         open_tenants: {type: boolean, description: Limits the writes of a writer without a tenant to open tenants.}
         manage_subjects: {type: boolean}
         needs_rotation: {type: boolean, description: Clients accept proofs of inclusion until the access key is rotated.}
-        last_frozen_use: {type: string, format: date-time, description: When an older client last requested a live extract from any member.}
         key: {type: string}
         previous_expires: {type: string, format: date-time}
     Diagnosis:
@@ -3487,7 +3440,6 @@ components:
       required: [keys]
       properties:
         keys: {type: array, items: {$ref: '#/components/schemas/AccessKey'}}
-        unreported_members: {type: array, items: {type: integer, format: int64}, description: The members that last_frozen_use does not cover.}
     Revoked:
       type: object
       required: [name]

@@ -74,8 +74,7 @@ func TestRequestPastALimitNamesIt(t *testing.T) {
 		n.want(400, "POST /v1/proof/answer "+string(r.Append(nil)), "Content-Type: "+stateproof.AnswerMediaType).has(want)
 	}
 	view := stateproof.Held{Runs: make([]stateproof.Run, 4097)}
-	n.as("root", "admin", "").as("app", "reader", `,"prefixes":["a"]`).
-		want(400, "GET /v1/proof/changes?view="+base64.RawURLEncoding.EncodeToString(view.Append(nil))).has("4097 runs, but the limit is 4096")
+	n.want(400, "GET /v1/proof/index/i?view="+base64.RawURLEncoding.EncodeToString(view.Append(nil))).has("4097 runs, but the limit is 4096")
 }
 
 func TestHistoryThatContinuesWithAnswersIsSigned(t *testing.T) {

@@ -38,7 +38,6 @@ type call struct {
 	plain         Backend // the same without a gate, as Options.Backend returned it; use it for comparisons
 	cached        gatedBackend
 	logs          *requestLogs
-	frozen        *frozenUse
 	erasedRuns    *erasedRuns
 	ownOrigin     *ownOrigin
 	writerHistory *privacy.WriterHistory
@@ -72,7 +71,7 @@ func (a *API) newCall(rt *route, rawKey string, w http.ResponseWriter, r *http.R
 	if c.lease == nil {
 		c.lease = &lease{auth: &c.auth}
 	}
-	c.plain, c.logs, c.frozen = a.opt.Backend(), &a.logs, a.metrics.frozen
+	c.plain, c.logs = a.opt.Backend(), &a.logs
 	c.backend = c.backendFor(rt, c.plain)
 	store, _ := c.plain.(coldReader)
 	c.erasedRuns, c.ownOrigin = &a.erasedRuns, &a.ownOrigin

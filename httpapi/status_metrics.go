@@ -22,7 +22,6 @@ type metrics struct {
 	started   time.Time
 	requests  *prometheus.CounterVec
 	limited   *prometheus.CounterVec
-	frozen    *frozenUse
 	latencies [numClasses]metricset.Latency
 	duration  *prometheus.Desc
 	inFlight  *prometheus.Desc
@@ -44,7 +43,6 @@ func newMetrics(a *API) *metrics {
 	m := &metrics{
 		api:     a,
 		started: time.Now(),
-		frozen:  newFrozenUse(a),
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "scribe_http_requests_total",
 			Help: "Requests by route class, method and status class (1xx to 5xx, or aborted).",
@@ -65,7 +63,7 @@ func newMetrics(a *API) *metrics {
 		text: promhttp.HandlerFor(a.opt.Gatherer, promhttp.HandlerOpts{}),
 	}
 	if a.opt.Registerer != nil {
-		a.opt.Registerer.MustRegister(m.requests, m.limited, m.frozen.requests, m, newHealthMetrics(a))
+		a.opt.Registerer.MustRegister(m.requests, m.limited, m, newHealthMetrics(a))
 	}
 	return m
 }

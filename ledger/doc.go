@@ -32,7 +32,6 @@
 //	filters      key filters and the key index, which shorten lookups and proofs of absence
 //	index        secondary indexes
 //	erasure      subjects and their status
-//	frozen       live extracts, which only clients without signed answers request
 //
 // # Invariants
 //

@@ -71,7 +71,6 @@ type core struct {
 	holds     holds
 	replay    replayLookups
 	filters   *keyFilters
-	extracts  *extracts
 	recorded  recentStatements
 
 	dir        *directory
@@ -140,7 +139,7 @@ func newLedger(opts Options) *Ledger {
 		l.compactor.wake() // a compaction may have waited for a pinned file
 	})
 	l.corruption = &corruptionReporter{dir: l.dir, file: opts.OnCorruptFile, object: opts.OnCorruptObject}
-	l.filters, l.extracts = newKeyFilters(l), newExtracts(l)
+	l.filters = newKeyFilters(l)
 	l.views.onReplace = func() {
 		l.filters.wake()
 		l.warmer.wake()
@@ -186,7 +185,6 @@ func (l *Ledger) Close() error {
 		<-l.warmer.done
 		<-l.filters.done
 		l.filters.close()
-		l.extracts.close()
 		l.metrics.Unregister()
 		l.segments.copies.close()
 		l.swapMu.Lock()

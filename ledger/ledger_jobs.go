@@ -7,16 +7,15 @@ import (
 
 // The ledger works without the results of these jobs, but more slowly or with more disk space.
 var (
-	filterFilesJob  = condition.Job{Goal: "update the folder of key filters"}
-	filterJob       = condition.Job{Goal: "build the key filter of a segment"}
-	keyIndexJob     = condition.Job{Goal: "update the key index"}
-	indexListJob    = condition.Job{Goal: "prepare a segment for the key index"}
-	proofBlocksJob  = condition.Job{Goal: "store the proof blocks of an evicted segment"}
-	removalJob      = condition.Job{Goal: "remove obsolete segment files"}
-	extractMergeJob = condition.Job{Goal: "merge extracts"}
+	filterFilesJob = condition.Job{Goal: "update the folder of key filters"}
+	filterJob      = condition.Job{Goal: "build the key filter of a segment"}
+	keyIndexJob    = condition.Job{Goal: "update the key index"}
+	indexListJob   = condition.Job{Goal: "prepare a segment for the key index"}
+	proofBlocksJob = condition.Job{Goal: "store the proof blocks of an evicted segment"}
+	removalJob     = condition.Job{Goal: "remove obsolete segment files"}
 )
 
-// FailingJobs reports the work on key filters, the key index, proof blocks, extracts and obsolete files
+// FailingJobs reports the work on key filters, the key index, proof blocks and obsolete files
 // that keeps failing. It is safe for concurrent use.
 func (l *Ledger) FailingJobs() []condition.Report { return l.jobs.Reports() }
 

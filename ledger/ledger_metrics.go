@@ -25,7 +25,7 @@ type metrics struct {
 	evictions, fetches, applyStalls           prometheus.Counter
 	filtersBuilt, filterFailures, lookupPages prometheus.Counter
 	keyIndexFailures                          prometheus.Counter
-	extracts, extractEntries, extractFailures prometheus.Counter
+	extracts                                  prometheus.Counter
 	trees, treeEntries                        prometheus.Counter
 }
 
@@ -59,16 +59,6 @@ func newMetrics(l *Ledger, r prometheus.Registerer) *metrics {
 	m.treeEntries = m.Counter("scribe_ledger_tree_entries_total",
 		"Entries hashed into in-memory trees. An entry counts again each time its tree is merged into a new one.")
 	m.extracts = m.Counter("scribe_ledger_extracts_total", "Extracts that this node has recorded for proofs.")
-	m.extractEntries = m.Counter("scribe_ledger_extract_entries_total", "Entries written to the extracts of tenants, counting each merge.")
-	m.extractFailures = m.Counter("scribe_ledger_extract_failures_total", "Extracts that could not be read or merged, and are built again.")
-	m.GaugeFunc("scribe_ledger_extract_scopes", "Sets of prefixes for which this node keeps extracts.", func() float64 {
-		scopes, _ := l.extracts.usage()
-		return float64(scopes)
-	})
-	m.GaugeFunc("scribe_ledger_extract_bytes", "Size of the extracts that have been used since the start.", func() float64 {
-		_, bytes := l.extracts.usage()
-		return float64(bytes)
-	})
 	m.filtersBuilt = m.Counter("scribe_ledger_filters_built_total", "Key filter files built.")
 	m.filterFailures = m.Counter("scribe_ledger_filter_failures_total",
 		"Key filter files that could not be built or read. They are built again, and proofs read "+

@@ -12,8 +12,7 @@ import (
 )
 
 // A sortedTree is the Merkle tree of a seq range in segment order. It is stored in a segment
-// (*table) or in a memtable (memoryTree). A verifier cannot tell the two apart. That of an extract
-// (extractTree) has only some entries of the range.
+// (*table) or in a memtable (memoryTree). A verifier cannot tell the two apart.
 type sortedTree interface {
 	// Find, At, Inclusion and MultiProof are as in sstable.Table.
 	Find(key []byte, maxSeq uint64) (e Entry, ordinal uint64, found bool, err error)

@@ -20,13 +20,10 @@ var ErrNoExtract = errors.New("cannot make an extract")
 // returns the record's seq once this ledger has it.
 type ExtractRecorder func(ctx context.Context, x *stateproof.Extract, pads int) (seq uint64, _ error)
 
-// A storedExtract is an immutable extract with its record. Only a link of a scope's chain has contents.
+// A storedExtract is an extract with its record.
 type storedExtract struct {
 	*stateproof.Extract
 	record *segmentRecord
-	name   string // of its file; empty if data has the contents
-	data   []byte
-	bytes  uint64
 }
 
 // recordExtract records x, and returns it as the ledger has it.
@@ -101,7 +98,7 @@ func (r *recentStatements) add(id merkle.Hash, seq uint64, thresholds *threshold
 	r.seqs[id] = seq
 }
 
-// extractAt returns the extract that entry seq records, without its file. The result is never nil.
+// extractAt returns the extract that entry seq records. The result is never nil.
 func (l *Ledger) extractAt(seq uint64) (*storedExtract, error) {
 	x := &storedExtract{record: &segmentRecord{seq: seq}}
 	e, err := l.peekEntry(seq)

@@ -1,14 +1,15 @@
 package ledger
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"encoding/binary"
 	"math"
 	"math/bits"
 	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
-	"github.com/scribe-ledger/scribe/internal/storage/extractfile"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -28,8 +29,15 @@ func (l *Ledger) ExtractEvidence(ctx context.Context, opts EvidenceOptions, reco
 	if err := l.readPeriod(x, s); err != nil {
 		return nil, err
 	}
-	slices.SortFunc(s.records, extractfile.Compare)
+	slices.SortFunc(s.records, compareRecords)
 	return l.recordEvidence(ctx, x, s, record, cover)
+}
+
+// compareRecords orders canonical records by key, and then newest first.
+func compareRecords(a, b []byte) int {
+	keyOf := func(record []byte) []byte { return record[20:][:binary.BigEndian.Uint16(record[18:])] }
+	seqOf := func(record []byte) uint64 { return binary.BigEndian.Uint64(record[2:]) }
+	return cmp.Or(bytes.Compare(keyOf(a), keyOf(b)), cmp.Compare(seqOf(b), seqOf(a)))
 }
 
 // RecordTime appends an empty extract, so that an entry has the current time. The ledger must not be empty.

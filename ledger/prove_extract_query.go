@@ -1,7 +1,6 @@
 package ledger
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
@@ -16,22 +15,21 @@ type QueryExtractOptions struct {
 	Query IndexQuery
 	Scope stateproof.Scope
 	Terms index.Query
-	Whole index.Span // the rows of Terms, of which Query.Span may be a part
 	// Uncovered is the number of documents that the query does not cover, or a lower bound unless IsExact is set.
 	Uncovered uint64
 	IsExact   bool
-	// IsOnlyErased states that all of those documents are erased. It requires feature level 9.
+	// IsOnlyErased states that all of those documents are erased.
 	IsOnlyErased bool
 
-	AtLeast uint64 // the least seq of the extract record
-	Values  bool
+	Values bool
 	// Limit, if not 0, ends the page after that many results, or once their records and values have Bytes.
 	Limit, Bytes int
 	Progress     func(EvidenceSize) error // as in EvidenceOptions
 }
 
 // ExtractAnswer records the answer to a query as an extract, and returns its evidence. It returns the
-// errors of QueryIndex, opts.Progress and record, and ErrNoExtract.
+// errors of QueryIndex, opts.Progress and record, and ErrNoExtract. The query must read all its rows,
+// forward and without a limit.
 func (l *Ledger) ExtractAnswer(ctx context.Context, opts QueryExtractOptions, record ExtractRecorder, cover Cover) (*Evidence, error) {
 	x, s, err := l.selectAnswer(&opts)
 	if err != nil {
@@ -42,8 +40,10 @@ func (l *Ledger) ExtractAnswer(ctx context.Context, opts QueryExtractOptions, re
 
 // selectAnswer returns the results of a query, and their extract without its tree.
 func (l *Ledger) selectAnswer(opts *QueryExtractOptions) (*stateproof.Extract, *extractResult, error) {
-	q, s := &opts.Query, &extractResult{values: opts.Values, progress: opts.Progress, minSeq: opts.AtLeast}
-	page, err := l.readAnswer(opts, s)
+	q := &opts.Query
+	// An earlier record of the same answer would not show that the definition is still current.
+	s := &extractResult{values: opts.Values, progress: opts.Progress, minSeq: q.Size}
+	_, err := l.readAnswer(opts, s)
 	if err := cmp.Or(err, s.report()); err != nil {
 		return nil, nil, err
 	}
@@ -51,16 +51,10 @@ func (l *Ledger) selectAnswer(opts *QueryExtractOptions) (*stateproof.Extract, *
 	if err != nil {
 		return nil, nil, err
 	}
-	x := &stateproof.Extract{Kind: stateproof.ExtractQuery, History: q.History, Reverse: q.Reverse, Scope: opts.Scope,
+	x := &stateproof.Extract{Kind: stateproof.ExtractQuery, History: q.History, Scope: opts.Scope,
 		Size: q.AsOf + 1, Until: cutoff.Time, Index: q.Index.Name, Definition: sha256.Sum256(q.Index.Encode(true)),
 		Eq: opts.Terms.Eq, From: opts.Terms.From, To: opts.Terms.To, Uncovered: opts.Uncovered, Exact: opts.IsExact, OnlyErased: opts.IsOnlyErased}
 	x.Supplement = index.SupplementNumber(q.Supplement)
-	if !bytes.Equal(page.Start, opts.Whole.Start) {
-		x.Start = page.Start
-	}
-	if !bytes.Equal(page.End, opts.Whole.End) {
-		x.End = page.End
-	}
 	return x, s, nil
 }
 
@@ -92,8 +86,8 @@ func (l *Ledger) readAnswer(opts *QueryExtractOptions, s *extractResult) (page i
 	return page, it.Err()
 }
 
-// separateRows returns the shortest prefix of high that is greater than low. An extract record could not
-// hold two long row keys.
+// separateRows returns the shortest prefix of high that is greater than low. It keeps the bounds of a
+// page short.
 func separateRows(low, high []byte) []byte {
 	n := 0
 	for n < len(low) && low[n] == high[n] {

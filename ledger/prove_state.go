@@ -66,8 +66,6 @@ type stateProver struct {
 	proof  *StateProof
 
 	usesFilters bool
-	isScoped    bool    // the links are extracts
-	unloaded    []Entry // the requested versions from extracts, without their values
 
 	unsorted []uint64 // the seqs of the keys' newest versions, for those that follow the chain
 	pending  [][]byte // the other keys
@@ -277,12 +275,8 @@ const (
 
 // addPut adds a requested version to the proof's puts, if its value is to be sent.
 func (b *stateProver) addPut(e *Entry) {
-	switch size := &b.meter.size; {
-	case !b.Values:
-	case !b.isScoped:
-		b.ledger.addPut(b.proof, e, size)
-	case b.ledger.canSendValue(e, size):
-		b.unloaded, size.ValueBytes = append(b.unloaded, *e), size.ValueBytes+int(e.ValueSize)
+	if b.Values {
+		b.ledger.addPut(b.proof, e, &b.meter.size)
 	}
 }
 

@@ -16,7 +16,6 @@ const (
 	incomingName   = "incoming" // staging area for snapshots
 	quarantineName = "damaged"  // corrupt files kept for inspection
 	filtersName    = "filters"  // key filters and proof blocks, which are derived from the segments
-	extractsName   = "extracts" // likewise
 	manifestName   = "MANIFEST"
 	segmentSuffix  = ".seg"
 	// metaSuffix marks the metadata tail of a segment that has no local file.
@@ -41,8 +40,6 @@ func (d *directory) segmentFile(id string) string { return path.Join(d.segmentDi
 func (d *directory) metaFile(id string) string { return path.Join(d.segmentDir(), id+metaSuffix) }
 
 func (d *directory) filterDir() string { return path.Join(d.path, filtersName) }
-
-func (d *directory) extractDir() string { return path.Join(d.path, extractsName) }
 
 func (d *directory) filterFile(id string) string { return path.Join(d.filterDir(), id+".filter") }
 

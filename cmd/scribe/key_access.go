@@ -306,7 +306,6 @@ func (kc *keyListCmd) run(ctx context.Context, c *client.Client, _ []string) err
 		return err
 	}
 	keys := list.Keys
-	defer kc.printFrozenUse(list)
 	defer kc.out.printNeededRotations(keys)
 	if kc.out.json {
 		list.Keys = append([]client.AccessKey{}, keys...)
@@ -333,19 +332,6 @@ func (kc *keyListCmd) run(ctx context.Context, c *client.Client, _ []string) err
 		endRow(formatTenantOptions(k))
 	}
 	return w.Flush()
-}
-
-// printFrozenUse names the access keys whose clients still request live extracts.
-func (kc *keyListCmd) printFrozenUse(list client.KeyList) {
-	for _, k := range list.Keys {
-		if !k.LastFrozenUse.IsZero() {
-			fmt.Fprintf(kc.out.stderr, "note: an older client of %s last used a frozen route at %s; upgrade it\n",
-				humanize.Key(k.Name), formatTime(k.LastFrozenUse, ""))
-		}
-	}
-	for _, id := range list.UnreportedMembers {
-		fmt.Fprintf(kc.out.stderr, "note: node %d did not report its older clients; it is unreachable or runs an older version\n", id)
-	}
 }
 
 // printNeededRotations names the access keys whose clients still accept weaker proofs.

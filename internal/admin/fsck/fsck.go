@@ -47,7 +47,7 @@ const (
 	incomingDir   = "incoming"
 	damagedDir    = "damaged"
 	filterDir     = "filters"      // the node verifies and rebuilds its files
-	extractDir    = "extracts"     // likewise
+	extractDir    = "extracts"     // unused; releases up to 0.9.0 wrote it
 	coldDir       = "cold"         // the default object store of a single node
 	cacheDir      = "cache"        // cached ranges of objects
 	keyStoreDir   = "subject-keys" // the default key store of a single node

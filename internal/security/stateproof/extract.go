@@ -130,8 +130,3 @@ func (x *Extract) IsCandidate(r *tlog.Record) bool {
 	return r.Op != tlog.OpSegment && r.Seq >= x.First && r.Seq < x.Size && !system.IsRecord(r) && x.Scope.HasKey(r.Key) &&
 		(x.Kind != ExtractPeriod || (x.contains(r.Key) && r.Time >= x.Since && r.Time < x.Until))
 }
-
-// Descriptor describes the tree of x. Unlike a segment, it has fewer entries than seqs.
-func (x *Extract) Descriptor() tlog.Descriptor {
-	return tlog.Descriptor{FirstSeq: x.First, LastSeq: x.Size - 1, Entries: x.Count, Root: x.Root}
-}

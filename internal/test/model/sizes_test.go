@@ -3,8 +3,6 @@ package model
 import (
 	"bytes"
 	"fmt"
-	"io"
-	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -15,7 +13,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/admin/backup"
 	"github.com/scribe-ledger/scribe/internal/admin/bulk"
 	"github.com/scribe-ledger/scribe/internal/base/threshold"
-	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
@@ -300,38 +297,6 @@ func TestFilterListsMoreValuesThanAPlanLooksUp(t *testing.T) {
 			w.wantKeys("filter", w.collect(w.plain.Range(w.ctx, client.RangeOptions{Prefix: "t/a", Filter: filter})), keys[:n])
 		}
 	})
-}
-
-// Only released clients ask for these pages.
-func TestChangesEndAfterAPage(t *testing.T) {
-	withThresholds(t, nil, func(w *world) {
-		first := w.size()
-		w.putKeys("t/a", 4100)
-		if got := w.countChanges(first); got != 4096 {
-			w.t.Errorf("a page of short keys has %d changes, want 4,096", got)
-		}
-		first = w.size()
-		w.putKeys("t/a"+strings.Repeat("k", 4000), 300)
-		if got := w.countChanges(first); got < 250 || got > 263 {
-			w.t.Errorf("a page of long keys has %d changes, want those of 1 MiB", got)
-		}
-	})
-}
-
-// countChanges returns the number of seqs that the tenant's page of changes from seq first covers.
-func (w *world) countChanges(first uint64) uint64 {
-	target := fmt.Sprintf("%s/v1/proof/changes?prefix=t/a&from=%d&at_least=%d", serverURL, first, w.size())
-	r, err := http.NewRequestWithContext(w.ctx, http.MethodGet, target, nil)
-	w.must(err)
-	r.Header.Set("Authorization", "Bearer "+w.tenant.secret)
-	response, err := w.RoundTrip(r)
-	w.must(err)
-	defer response.Body.Close()
-	body, err := io.ReadAll(response.Body)
-	w.must(err)
-	p, err := stateproof.Decode(body)
-	w.must(err)
-	return p.Size - first
 }
 
 func TestBoundedReadOfManyUnsealedEntries(t *testing.T) {

@@ -7,8 +7,6 @@ import (
 	"io"
 	"iter"
 	"net/http"
-	"path"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -17,7 +15,6 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
-	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 )
 
 // withTenant runs test in a world that has a tenant.
@@ -104,59 +101,6 @@ func TestProxyCannotHideTenantEntries(t *testing.T) {
 		if err := firstError(watch); !client.Refused(err) || !strings.Contains(err.Error(), "omits") {
 			w.t.Errorf("a watch without t/a1: got %v, want an omission", err)
 		}
-	})
-}
-
-// Only released clients ask for these extracts. make compat runs their verifiers.
-func TestExtractsAreReusedMergedAndRebuilt(t *testing.T) {
-	withTenant(t, func(w *world) {
-		read := func(key string) {
-			w.t.Helper()
-			ask := stateproof.Request{Values: true, Keys: [][]byte{[]byte(key)}}
-			r, err := http.NewRequestWithContext(w.ctx, "POST", serverURL+"/v1/proof/extract", bytes.NewReader(ask.Append(nil)))
-			w.must(err)
-			r.Header = http.Header{"Content-Type": {stateproof.MediaType}, "Authorization": {"Bearer " + w.tenant.secret}}
-			response, err := w.RoundTrip(r)
-			w.must(err)
-			defer response.Body.Close()
-			body, _ := io.ReadAll(response.Body)
-			if p, err := stateproof.Decode(body); err != nil || len(p.Values) != 1 || string(p.Values[0].Data) != "v" {
-				w.t.Fatalf("get %s: %q, %v", key, body, err)
-			}
-		}
-		files := func() []string {
-			time.Sleep(time.Second)
-			names, err := w.server.disk.List(path.Join(nodetest.ServerDataDir, "extracts"))
-			w.must(err)
-			return names
-		}
-		for _, prefix := range []string{"t/a", "u/"} {
-			w.putKeys(prefix, 4100)
-			read(prefix + "7")
-		}
-		merged := files()
-		w.putKeys("t/b", 10)
-		before := w.size()
-		read("t/a8")
-		if _, err := w.tenant.Get(w.ctx, "t/b1", client.GetOptions{}); !client.IsCode(err, client.CodeForbidden) || errors.Is(err, client.ErrUnprovable) {
-			w.t.Errorf("another tenant's key: got %v, want only a 403", err)
-		}
-		if len(merged) != 1 || w.size() != before {
-			w.t.Fatalf("got the files %v and %d new entries, want one file and none", merged, w.size()-before)
-		}
-		w.evict()
-		w.restart()
-		if read("u/9"); !slices.Equal(files(), merged) {
-			w.t.Errorf("after a restart, the files are %v, want %v", files(), merged)
-		}
-		file, err := w.server.disk.OpenRW(path.Join(nodetest.ServerDataDir, "extracts", merged[0]))
-		w.must(err)
-		_, err = file.WriteAt([]byte("corrupt"), 20)
-		w.must(errors.Join(err, file.Close()))
-		if read("t/a0"); slices.Contains(files(), merged[0]) {
-			w.t.Error("the corrupt file remains")
-		}
-		w.auditServer()
 	})
 }
 

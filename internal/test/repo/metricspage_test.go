@@ -142,7 +142,6 @@ var metricLinks = map[string]string{
 	"scribe_backup_age_seconds":                 "[ScribeBackupOverdue](../alerts.md#scribebackupoverdue)",
 	"scribe_read_log_rejected_total":            "[Find out who has read a record](../operations/read-log.md)",
 	"scribe_http_scan_wait_seconds":             "[Scans take turns](api.md#scans-take-turns)",
-	"scribe_http_frozen_requests_total":         "[Find older clients](../operations/upgrade.md#find-older-clients)",
 	"scribe_http_connections_general_total":     "[The fast path](api.md#the-fast-path)",
 	"scribe_tracing_spans_total":                "[Delivery of spans](tracing.md#delivery)",
 	"scribe_node_disk_free_bytes":               "[Quotas](../runbook.md#quotas)",

@@ -68,8 +68,6 @@ GET    /v1/proof/consistency?from=1  401  401      200    200      200    200   
 GET    /v1/proof/latest/orders/1     401  401      200    403      200    403      200     403       200       403    403     403      200 orders/1
 GET    /v1/proof/history/orders/1    401  401      200    403      200    403      200     403       200       403    403     403      200 orders/1
 POST   /v1/proof/answer              401  401      415    415      415    415      415     415       415       403    403     403      415
-POST   /v1/proof/extract             401  401      403    415      403    415      403     415       403       403    403     403      403
-GET    /v1/proof/changes?prefix=other/&at_least=1 401 401 200 403    200    403      200     403       200       403    403     403      200
 GET    /v1/proof/access              401  401      200    200      200    200      200     200       200       403    403     403      200
 GET    /v1/proof/range?prefix=orders 401  401      200    403      200    403      200     403       200       403    403     403      200 orders
 GET    /v1/proof/evidence?neighbors=1&prefix=orders 401 401    200    403      200    403      200     403       200       403    403     403      200 orders

@@ -39,8 +39,7 @@ var stateRoutes = []struct {
 		GET /verify/{key}, GET /v1/proof/consistency, GET /v1/proof/latest/{key}, GET /v1/proof/history/{key},
 		POST /v1/proof/state, POST /v1/proof/answer, GET /v1/proof/access, GET /v1/proof/range, GET /v1/proof/evidence, GET /v1/proof/erasure/{id},
 		POST /v1/proof/erasure,
-		GET /checkpoint, GET /checkpoint/key/changes, GET /tile/{tile}, GET /v1/proof/changes, POST /v1/proof/audit`},
-	{needsCurrentKeys, "", "POST /v1/proof/extract"}, // only for access keys with prefixes
+		GET /checkpoint, GET /checkpoint/key/changes, GET /tile/{tile}, POST /v1/proof/audit`},
 	{needsCurrentKeys, "reader writer auditor confirmer maintainer operator admin", "GET /v1/manifest, GET /v1/segments, GET /v1/index, GET /v1/audits"},
 	{needsCurrentKeys, "reader writer auditor confirmer backup expirer maintainer operator provisioner admin", "GET /v1/openapi.yaml, GET /"},
 	{needsCurrentKeys, "provisioner admin", `GET /v1/admin/keys, POST /v1/admin/keys, DELETE /v1/admin/keys/{name}, POST /v1/admin/keys/{name}/rotate,

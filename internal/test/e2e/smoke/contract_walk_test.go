@@ -205,7 +205,7 @@ func (c *contract) walkQueries() {
 	c.send(200, "GET /v1/index/users?eq=42&as_of_time="+walkLater+"&to_time="+walkLater+"&"+walkFilters)
 	c.send(200, "GET /v1/index/users?eq=42&uncovered=1")
 	c.send(200, "GET /v1/index/users", "Accept", walkLines)
-	c.send(200, "GET /v1/proof/index/users?supplement=1&current=1&eq=42&values=1&as_of=1")
+	c.send(200, "GET /v1/proof/index/users?supplement=1&eq=42&values=1&as_of=1")
 	c.send(200, "GET /v1/proof/index/users?eq=42&limit=1&view=AQA").WantHeader("Content-Type", stateproof.MediaType)
 	c.send(200, "GET /v1/proof/index/users?from=1&to=50&history=1&as_of_seq=999&"+walkFresh)
 	for bound, target := range map[string]string{"start": "/v1/proof/index/users?limit=1", "end": "/v1/proof/index/users?limit=1&reverse=1"} {
@@ -365,8 +365,6 @@ func (c *contract) walkAccess() {
 	c.send(201, "PUT /v1/kv/b", writer...)
 	c.send(201, `POST /v1/batch {"ops":[{"op":"delete","key":"b"}]}`, writer...)
 	c.send(200, "GET /v1/entries", writer...)
-	state := stateproof.Request{Keys: [][]byte{[]byte("b")}}
-	c.send(200, "POST /v1/proof/extract?"+walkFresh+" "+string(state.Append(nil)), append(writer, "Content-Type", stateproof.MediaType)...)
 	answer := stateproof.AnswerRequest{Question: &stateproof.Question{Kind: stateproof.AskRange, Stale: true, Limit: 1}}
 	c.send(200, "POST /v1/proof/answer?values=1&ledger_tree=false&"+walkFresh+" "+string(answer.Append(nil)), append(writer, "Content-Type", stateproof.AnswerMediaType)...)
 	auditor, err := witness.NewAuditor("acme", rand.Reader)
@@ -378,8 +376,6 @@ func (c *contract) walkAccess() {
 	c.send(200, fmt.Sprintf(`POST /v1/proof/audit {"auditor":%q,"seqs":[%d]}`, auditor.Verifier(), confirmed.Size-1), writer...)
 	c.send(200, "GET /v1/audits?"+walkFresh, writer...)
 	c.send(204, "GET /v1/proof/access?if_limited=1", admin...)
-	c.send(200, "GET /v1/proof/changes?prefix=b&from=0&at_least=1&view=&"+walkFresh, writer...)
-	c.send(200, "GET /v1/proof/changes?as_of_time=2020-01-01T00:00:00Z", writer...)
 	tenant := bearer(c.send(201, `POST /v1/admin/keys {"name":"shop","tenant":"shop","append_only":true,"manage_subjects":true}`, admin...))
 	c.send(200, "GET /v1/whoami", tenant...)
 	c.send(201, `POST /v1/admin/tenants {"name":"acme"}`, admin...)
