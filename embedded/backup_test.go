@@ -16,7 +16,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/storage/keybackup"
 	"github.com/scribe-ledger/scribe/internal/storage/readonly"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
-	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/prove"
 )
 
 // A backupSite is a ledger with a master key, and the location of its backup.
@@ -348,7 +348,7 @@ func TestBackupProvesConcurrentWrites(t *testing.T) {
 		testkit.NoError(t, err)
 		a, err := readonly.Open(t.Context(), store, readonly.Options{Interval: -1})
 		testkit.NoError(t, err)
-		p, err := a.ProveRange(ledger.RangeProofOptions{Keys: 1, Bytes: 1 << 20}, nil)
+		p, err := a.ProveRange(prove.RangeProofOptions{Keys: 1, Bytes: 1 << 20}, nil)
 		testkit.NoError(t, errors.Join(err, a.Close()))
 		segments := a.Published().State.Segments
 		if last := segments[len(segments)-1]; p.AsOf != last.FirstSeq || last.MinKey != nil {

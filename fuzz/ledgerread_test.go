@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/prove"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -18,7 +19,13 @@ type ledgerReader interface {
 	History(key []byte, before uint64, values bool) (ledger.Iterator, error)
 	Scan(opts ledger.ScanOptions) (ledger.Iterator, error)
 	Entries(o ledger.EntriesOptions) (ledger.Iterator, error)
-	Prove(key []byte, sel ledger.Selector, cover ledger.Cover) (*ledger.Proof, error)
+	Prove(key []byte, sel ledger.Selector, cover prove.Cover) (*prove.Proof, error)
+}
+
+// A provingLedger is the ledgerReader of a ledger.
+type provingLedger struct {
+	*ledger.Ledger
+	*prove.Prover
 }
 
 // readAll reads everything from a ledger that has the correct root, and checks that it matches what

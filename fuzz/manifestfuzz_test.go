@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/ledger/manifest"
+	"github.com/scribe-ledger/scribe/ledger/prove"
 )
 
 // tryManifest runs a program on a ledger's manifest, decodes it, and opens the ledger with it.
@@ -39,7 +40,7 @@ func tryManifest(t testing.TB, code []byte) {
 	}
 	defer l.Close()
 	if _, root := l.Root(); root == valid.root {
-		tr.readAll(l, valid)
+		tr.readAll(provingLedger{l, prove.New(l)}, valid)
 	} else if l.NextSeq() >= uint64(len(valid.entries)) {
 		tr.fail("the ledger has root %s of %d entries", root, l.NextSeq())
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/prove"
 )
 
 // Code that encodes a value first calls noteSent. The noted seqs are recorded before the status line,
@@ -73,7 +74,7 @@ func (c *call) noteAllSent() {
 
 // noteProofSent notes the values of p, in place of those of an earlier attempt. It omits the ledger's own
 // records, such as the definition of an index, which even a proof without values needs.
-func (c *call) noteProofSent(p *ledger.StateProof) {
+func (c *call) noteProofSent(p *prove.StateProof) {
 	if !c.isReadLogged() {
 		return
 	}

@@ -5,12 +5,13 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/prove"
 )
 
 func TestDisabledReadLogAllocatesNothing(t *testing.T) {
 	api := benchAPI(1)
 	c := api.newCall(api.keyRoutes["GET"], "k", httptest.NewRecorder(), httptest.NewRequest("GET", "/k", nil))
-	proof := &ledger.StateProof{Puts: make([]ledger.Entry, 1)}
+	proof := &prove.StateProof{Puts: make([]ledger.Entry, 1)}
 	proof.Values = make([]StateProofValue, 1)
 	allocations := testing.AllocsPerRun(100, func() {
 		c.noteProofSent(proof)

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/ledger/prove"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -158,7 +158,7 @@ func (m *model) Covering(_ context.Context, size uint64) (sign.Signed, error) {
 	return m.Signing().Shown, nil
 }
 
-// noCheckpoint is a ledger.Cover that returns no signature.
+// noCheckpoint is a prove.Cover that returns no signature.
 func (m *model) noCheckpoint(uint64) (sign.Signed, error) { return sign.Signed{}, nil }
 
 func (m *model) TileHashes(t merkle.Tile) ([]merkle.Hash, error) {
@@ -190,7 +190,7 @@ func (m *model) AppendBundle(dst []byte, index uint64, width int) ([]byte, error
 	return dst, nil
 }
 
-var _ ledger.Cover = (*model)(nil).noCheckpoint
+var _ prove.Cover = (*model)(nil).noCheckpoint
 
 // TestSigningStatus checks that /health reports signing problems and the known state of the
 // witnesses.

@@ -57,6 +57,7 @@ func (h listHandler) withBackend(b Backend) listHandler {
 type proofHandler struct {
 	backend interface {
 		ProofReader
+		Prover
 		Synchronizer
 		StatusReporter
 		EntryReader
@@ -169,6 +170,7 @@ func (h indexHandler) withBackend(b Backend) indexHandler {
 type subjectHandler struct {
 	backend interface {
 		Reader
+		Prover
 		StatusReporter
 		Record(ctx context.Context, principal, name string, value []byte) error
 	}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
-	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/prove"
 	"github.com/scribe-ledger/scribe/sign"
 )
 
@@ -16,7 +16,7 @@ type keylessProver struct{ *endlessBackend }
 
 func (keylessProver) SigningKeys() []*sign.Key { return nil }
 
-func (keylessProver) ProveAnswer(ledger.AnswerOptions, ledger.Cover) (*ledger.Answer, error) {
+func (keylessProver) ProveAnswer(prove.AnswerOptions, prove.Cover) (*prove.Answer, error) {
 	return nil, sign.ErrNoSigner
 }
 

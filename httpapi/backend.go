@@ -9,6 +9,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/ledger/prove"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
 )
@@ -16,6 +17,7 @@ import (
 // Backend is the node that the API serves. *node.Node implements it. It is the union of the
 // interfaces below; each handler depends only on the ones that it uses.
 type Backend interface {
+	Prover
 	Reader
 	Writer
 	Synchronizer
@@ -75,13 +77,8 @@ type EntryReader interface {
 	SubjectStatus(id erasure.SubjectID) (erasure.Status, error)
 }
 
-// ProofReader reads proofs, tiles, signatures and the manifest.
+// ProofReader reads tiles, signatures and the manifest.
 type ProofReader interface {
-	// Prove returns an inclusion proof for the newest version of key, which may be a tombstone, or
-	// for the version selected with BySeq. The proof is relative to the checkpoint that cover
-	// returns; see ledger.Cover. Prove returns *NotFoundError if the key was never written, or
-	// ErrVersionNotFound.
-	Prove(key []byte, sel ledger.Selector, cover ledger.Cover) (*ledger.Proof, error)
 	// Consistency returns the roots at two tree sizes, from <= to <= NextSeq, and the RFC 6962
 	// consistency proof between them.
 	Consistency(from, to uint64) (fromRoot, toRoot merkle.Hash, proof []merkle.Hash, err error)
@@ -94,18 +91,27 @@ type ProofReader interface {
 	Signing() *sign.State
 	// KeyChanges returns the signed notes that record signing key changes, oldest first.
 	KeyChanges() ([]string, error)
+}
+
+// Prover builds proofs. See prove.Prover.
+type Prover interface {
+	// Prove returns an inclusion proof for the newest version of key, which may be a tombstone, or
+	// for the version selected with BySeq. The proof is relative to the checkpoint that cover
+	// returns; see prove.Cover. Prove returns *NotFoundError if the key was never written, or
+	// ErrVersionNotFound.
+	Prove(key []byte, sel ledger.Selector, cover prove.Cover) (*prove.Proof, error)
 	// ProveLatest proves which version of key is the newest, or that it has none, among the
 	// segments and in-memory trees of this node. ProveRange does the same for a key range. Both can
-	// return ledger.ErrUnrecorded or merkle.ErrRange, and ProveLatest also ledger.ErrLongTail.
-	ProveLatest(key []byte, opts ledger.LatestOptions, cover ledger.Cover) (*ledger.LatestProof, error)
-	ProveRange(opts ledger.RangeProofOptions, cover ledger.Cover) (*ledger.RangeProof, error)
+	// return ledger.ErrUnrecorded or merkle.ErrRange, and ProveLatest also prove.ErrLongTail.
+	ProveLatest(key []byte, opts prove.LatestOptions, cover prove.Cover) (*prove.LatestProof, error)
+	ProveRange(opts prove.RangeProofOptions, cover prove.Cover) (*prove.RangeProof, error)
 	// ProveHistory proves consecutive versions of key. It has the errors of ProveLatest.
-	ProveHistory(key []byte, opts ledger.HistoryProofOptions, cover ledger.Cover) (*ledger.RangeProof, error)
+	ProveHistory(key []byte, opts prove.HistoryProofOptions, cover prove.Cover) (*prove.RangeProof, error)
 	// ProveEvidence proves all versions of a key range in a period. It has the errors of
-	// ProveLatest, and *ledger.UnboundedError.
-	ProveEvidence(opts ledger.EvidenceOptions, cover ledger.Cover) (*ledger.Evidence, error)
+	// ProveLatest, and *prove.UnboundedError.
+	ProveEvidence(opts prove.EvidenceOptions, cover prove.Cover) (*prove.Evidence, error)
 	// ProveIndex proves the answer to an index query. It has the errors of ProveLatest.
-	ProveIndex(opts ledger.IndexProofOptions, cover ledger.Cover) (*ledger.IndexProof, error)
+	ProveIndex(opts prove.IndexProofOptions, cover prove.Cover) (*prove.IndexProof, error)
 }
 
 // Writer appends entries to the ledger.

@@ -13,6 +13,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/ledger/prove"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
 )
@@ -36,15 +37,15 @@ type Replica interface {
 
 // StateProver is implemented by a Backend that serves state proofs.
 type StateProver interface {
-	// ProveState and ProveIndexState are like the methods of ledger.Ledger.
-	ProveState(opts ledger.StateProofOptions, cover ledger.Cover) (*ledger.StateProof, error)
-	ProveIndexState(opts ledger.IndexProofOptions, held stateproof.Held, cover ledger.Cover) (*ledger.StateProof, error)
+	// ProveState and ProveIndexState are like the methods of prove.Prover.
+	ProveState(opts prove.StateProofOptions, cover prove.Cover) (*prove.StateProof, error)
+	ProveIndexState(opts prove.IndexProofOptions, held stateproof.Held, cover prove.Cover) (*prove.StateProof, error)
 }
 
 // AnswerProver is implemented by a Backend that serves signed answers and the proofs of writes.
 type AnswerProver interface {
-	// ProveAnswer is like the method of ledger.Ledger.
-	ProveAnswer(opts ledger.AnswerOptions, cover ledger.Cover) (*ledger.Answer, error)
+	// ProveAnswer is like the method of prove.Prover.
+	ProveAnswer(opts prove.AnswerOptions, cover prove.Cover) (*prove.Answer, error)
 	// SigningKeys returns the ledger's current signing keys, as far as this node has them.
 	SigningKeys() []*sign.Key
 }
@@ -52,7 +53,9 @@ type AnswerProver interface {
 // Extractor is implemented by a Backend that serves proofs from extracts.
 type Extractor interface {
 	Ledger() *ledger.Ledger
-	// RecordExtract is a ledger.ExtractRecorder.
+	// Extracts returns the prover that records extracts.
+	Extracts() *prove.Prover
+	// RecordExtract is a prove.ExtractRecorder.
 	RecordExtract(ctx context.Context, x *stateproof.Extract, pads int) (uint64, error)
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/prove"
 	"github.com/scribe-ledger/scribe/sign"
 )
 
@@ -149,7 +150,7 @@ func parseClaim(q *query) (c evidence.Claim, err error) {
 // prove builds the proof. If no segment record follows the period yet, prove asks the node to
 // record an in-memory tree. If the period has not ended by then, prove moves the claim's end to the
 // time of that tree.
-func (r *evidenceRequest) prove() (*ledger.Evidence, error) {
+func (r *evidenceRequest) prove() (*prove.Evidence, error) {
 	size := r.backend.NextSeq()
 	wait, cancel := r.c.req.waitContext()
 	defer cancel()
@@ -158,7 +159,7 @@ func (r *evidenceRequest) prove() (*ledger.Evidence, error) {
 			return nil, err
 		}
 		e, err := r.tryProof()
-		unbounded := &ledger.UnboundedError{Latest: evidence.Beginning}
+		unbounded := &prove.UnboundedError{Latest: evidence.Beginning}
 		if !errors.As(err, &unbounded) && !errors.Is(err, ledger.ErrUnrecorded) {
 			return e, err
 		}
@@ -169,11 +170,11 @@ func (r *evidenceRequest) prove() (*ledger.Evidence, error) {
 }
 
 // tryProof proves the period as it is claimed.
-func (r *evidenceRequest) tryProof() (*ledger.Evidence, error) {
-	opts := ledger.EvidenceOptions{Start: r.start, End: r.end, From: r.claim.From, To: r.claim.To,
+func (r *evidenceRequest) tryProof() (*prove.Evidence, error) {
+	opts := prove.EvidenceOptions{Start: r.start, End: r.end, From: r.claim.From, To: r.claim.To,
 		History: r.claim.History, Values: r.claim.Values, Progress: r.meter.progress}
 	if r.node != nil {
-		return r.node.Ledger().ExtractEvidence(r.c.req.Context(), opts, r.record, r.cosignedCheckpoint)
+		return r.node.Extracts().ExtractEvidence(r.c.req.Context(), opts, r.record, r.cosignedCheckpoint)
 	}
 	return r.backend.ProveEvidence(opts, r.cosignedCheckpoint)
 }
@@ -239,7 +240,7 @@ func (r *evidenceRequest) recordTime(ctx context.Context, latest int64) error {
 			return ctx.Err()
 		}
 	}
-	return r.node.Ledger().RecordTime(ctx, r.record)
+	return r.node.Extracts().RecordTime(ctx, r.record)
 }
 
 // periodUnprovable returns the problem for a period that ends after latest, the last provable end.
@@ -310,7 +311,7 @@ func (r *evidenceWriter) parseForm(q *query) error {
 	return err
 }
 
-// record is a ledger.ExtractRecorder. Its timeout excludes the scan that precedes it.
+// record is a prove.ExtractRecorder. Its timeout excludes the scan that precedes it.
 func (r *evidenceWriter) record(_ context.Context, x *stateproof.Extract, pads int) (uint64, error) {
 	r.c.turn.end()
 	wait, cancel := r.c.req.waitContext()
@@ -319,7 +320,7 @@ func (r *evidenceWriter) record(_ context.Context, x *stateproof.Extract, pads i
 }
 
 // appendExtract appends the fields that only a document of version 2 has.
-func (r *evidenceWriter) appendExtract(dst []byte, e *ledger.Evidence) []byte {
+func (r *evidenceWriter) appendExtract(dst []byte, e *prove.Evidence) []byte {
 	if r.totals != nil {
 		dst = jsonenc.AppendArray(append(dst, ",\n"+`"totals":`...), r.totals, jsonenc.AppendString)
 	}

@@ -4,14 +4,14 @@ import (
 	"errors"
 	"net/http"
 
-	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/prove"
 	"github.com/scribe-ledger/scribe/sign"
 )
 
 func (c *call) extractor() (Extractor, error) {
 	node, ok := c.backend.(Extractor)
 	if !ok {
-		return nil, extractError(ledger.ErrNoExtract)
+		return nil, extractError(prove.ErrNoExtract)
 	}
 	if c.backend.Signing() == nil {
 		return nil, extractError(sign.ErrNoSigner)
@@ -23,10 +23,10 @@ func (c *call) extractor() (Extractor, error) {
 func extractError(err error) error {
 	const alternative = "; or ask for neighbors (scribe evidence --neighbors), if the file may reveal adjacent keys"
 	switch {
-	case err == ledger.ErrNoExtract:
+	case err == prove.ErrNoExtract:
 		return &problem{status: http.StatusConflict, code: codeProofUnavailable,
 			detail: "this proof must be recorded in the ledger, which a read-only server cannot do; ask a member" + alternative}
-	case errors.Is(err, ledger.ErrNoExtract), errors.Is(err, ledger.ErrLargeProof):
+	case errors.Is(err, prove.ErrNoExtract), errors.Is(err, prove.ErrLargeProof):
 		return &problem{status: http.StatusConflict, code: codeProofUnavailable, detail: err.Error() + alternative}
 	}
 	return err

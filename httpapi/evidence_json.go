@@ -10,6 +10,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/prove"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -55,7 +56,7 @@ func (r *evidenceWriter) beginDocument(format string, id merkle.Hash) []byte {
 
 // sendDocument completes the document in dst with e, and sends it. Each record and each segment is
 // on a line of its own, for people who open the file.
-func (r *evidenceWriter) sendDocument(dst []byte, e *ledger.Evidence, values bool) error {
+func (r *evidenceWriter) sendDocument(dst []byte, e *prove.Evidence, values bool) error {
 	key, err := newestSigner(r.backend.Signing(), e.Checkpoint.Note)
 	if err != nil {
 		return err
@@ -118,7 +119,7 @@ func (r *evidenceWriter) sendDocument(dst []byte, e *ledger.Evidence, values boo
 	return nil
 }
 
-func appendEvidenceSegments(dst []byte, e *ledger.Evidence) []byte {
+func appendEvidenceSegments(dst []byte, e *prove.Evidence) []byte {
 	dst = append(dst, ",\n"+`"segments":[`...)
 	for i := range e.Segments {
 		s := &e.Segments[i]

@@ -6,7 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/prove"
 )
 
 // evidenceLimits bounds an evidence document, which is built and verified in memory.
@@ -37,7 +37,7 @@ func newEvidenceLimits(reg prometheus.Registerer, maxMemory int64) *evidenceLimi
 }
 
 // check returns a problem if a document of the given size and encoded length exceeds a limit.
-func (l *evidenceLimits) check(size ledger.EvidenceSize, length int) error {
+func (l *evidenceLimits) check(size prove.EvidenceSize, length int) error {
 	var limit, detail string
 	switch {
 	case size.Versions > l.records:
@@ -61,12 +61,12 @@ const recordJSONBytes = 150
 type evidenceMeter struct {
 	limits *evidenceLimits
 	c      *call
-	size   ledger.EvidenceSize
+	size   prove.EvidenceSize
 	length int // the least length of the encoded document
 }
 
-// progress implements ledger.EvidenceOptions.Progress.
-func (m *evidenceMeter) progress(size ledger.EvidenceSize) error {
+// progress implements prove.EvidenceOptions.Progress.
+func (m *evidenceMeter) progress(size prove.EvidenceSize) error {
 	m.size = size
 	return m.grow(size.LeafBytes/3*4 + size.Versions*recordJSONBytes + size.ValueBytes)
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/server/feed"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/prove"
 )
 
 // coverage counts the documents that may match an index query, but that the index cannot evaluate.
@@ -53,11 +54,11 @@ func countUncovered(c *call, iq ledger.IndexQuery, spans []index.Span, o countOp
 	if o.isForFile {
 		finder.isOverdue = func() bool { return c.req.Context().Err() != nil }
 	}
-	iq.KeysOnly, iq.Reverse, iq.OnSiblings, iq.MaxWork = true, false, nil, ledger.MaxUncoveredWork/len(spans)
+	iq.KeysOnly, iq.Reverse, iq.OnSiblings, iq.MaxWork = true, false, nil, prove.MaxUncoveredWork/len(spans)
 	for _, span := range spans {
 		iq.Span, iq.Reach = span, span
 		walk, at := feed.Query(c.backend, iq)
-		for v.uncovered < ledger.MaxUncovered && walk.Next() {
+		for v.uncovered < prove.MaxUncovered && walk.Next() {
 			v.uncovered++
 			if finder.isErased(walk.Entry()) {
 				v.erased++
@@ -70,7 +71,7 @@ func countUncovered(c *call, iq ledger.IndexQuery, spans []index.Span, o countOp
 		if err != nil {
 			return nil, err
 		}
-		v.isExact = v.isExact && v.uncovered < ledger.MaxUncovered && !at.IsTruncated
+		v.isExact = v.isExact && v.uncovered < prove.MaxUncovered && !at.IsTruncated
 	}
 	if !v.isExact && v.isOnlyErased() {
 		erased, isAll, err := finder.countLeading(iq, spans)

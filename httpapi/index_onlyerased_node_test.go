@@ -16,6 +16,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/server/wiring"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/prove"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -54,7 +55,7 @@ func coverageAsOf(t *testing.T, c *client.Client, seq *uint64) (v client.IndexCo
 }
 
 func TestOnlyErasedFollowsTheLedger(t *testing.T) {
-	for _, erased := range []int{99, 255, ledger.MaxUncoveredWork + 1} {
+	for _, erased := range []int{99, 255, prove.MaxUncoveredWork + 1} {
 		t.Run(fmt.Sprint(erased), func(t *testing.T) { testOnlyErased(t, erased) })
 	}
 }

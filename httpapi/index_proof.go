@@ -15,6 +15,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/prove"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
 )
@@ -23,7 +24,7 @@ import (
 type indexProofRequest struct {
 	evidenceWriter
 	claim evidence.IndexClaim
-	opts  ledger.IndexProofOptions
+	opts  prove.IndexProofOptions
 	whole index.Span       // the rows of the claim, of which opts.Span may be a part
 	held  *stateproof.Held // nil unless a state proof is requested
 
@@ -251,7 +252,7 @@ func (r *indexProofRequest) awaitProvable(q *query, size uint64) error {
 }
 
 // send encodes and sends the document of p.
-func (r *indexProofRequest) send(p *ledger.IndexProof) error {
+func (r *indexProofRequest) send(p *prove.IndexProof) error {
 	c := &r.claim
 	c.Size = p.Size
 	if !r.isWhole(p.Span) {
@@ -286,19 +287,19 @@ func (r *indexProofRequest) proveFromExtract() error {
 	if err := r.c.admitScan(); err != nil {
 		return err
 	}
-	e, err := r.node.Ledger().ExtractAnswer(r.c.req.Context(), opts, r.record, r.cosignedCheckpoint)
+	e, err := r.node.Extracts().ExtractAnswer(r.c.req.Context(), opts, r.record, r.cosignedCheckpoint)
 	if err != nil {
 		return extractError(err)
 	}
-	return r.send(&ledger.IndexProof{Evidence: *e, Span: r.whole, Size: opts.Query.AsOf + 1})
+	return r.send(&prove.IndexProof{Evidence: *e, Span: r.whole, Size: opts.Query.AsOf + 1})
 }
 
 // extractOptions limits the query to the caller's keys, and counts the uncovered documents.
-func (r *indexProofRequest) extractOptions() (ledger.QueryExtractOptions, error) {
+func (r *indexProofRequest) extractOptions() (prove.QueryExtractOptions, error) {
 	o, size := &r.opts, r.backend.NextSeq()
 	terms := index.Query{Eq: r.claim.Eq, From: r.claim.From, To: r.claim.To}
 	reach := o.Definition.Reach(terms)
-	opts := ledger.QueryExtractOptions{Terms: terms, Values: o.Values, Progress: o.Progress,
+	opts := prove.QueryExtractOptions{Terms: terms, Values: o.Values, Progress: o.Progress,
 		Query: ledger.IndexQuery{Index: o.Definition, Span: o.Span, Supplement: r.supplement, Reach: reach.Results, Size: size,
 			AsOf: min(size, cmp.Or(o.AtMost, size)) - 1, History: o.History, KeysOnly: true, Yield: r.c.turn.yield}}
 	if r.c.auth.hasPrefixes() {

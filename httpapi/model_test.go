@@ -16,6 +16,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/ledger/prove"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -533,7 +534,7 @@ func (m *model) subtreeHash(level uint, index uint64) (merkle.Hash, error) {
 	return merkle.RootOf(leaves), nil
 }
 
-func (m *model) Prove(key []byte, sel ledger.Selector, cover ledger.Cover) (*ledger.Proof, error) {
+func (m *model) Prove(key []byte, sel ledger.Selector, cover prove.Cover) (*prove.Proof, error) {
 	m.mu.Lock()
 	e, err := m.selectVersion(key, sel)
 	if err == nil && m.readErr != nil && e.Seq >= m.corruptAt {
@@ -552,7 +553,7 @@ func (m *model) Prove(key []byte, sel ledger.Selector, cover ledger.Cover) (*led
 	if under.Note == "" {
 		under.Size, under.Note = uint64(len(m.log)), "model\n\"note\"\n"
 	}
-	p := &ledger.Proof{Entry: e, Leaf: e.Leaf, TreeSize: under.Size, Checkpoint: under.Note}
+	p := &prove.Proof{Entry: e, Leaf: e.Leaf, TreeSize: under.Size, Checkpoint: under.Note}
 	if p.Record, err = tlog.AppendRecord(nil, &e.Record); err != nil {
 		return nil, err
 	}
@@ -563,7 +564,7 @@ func (m *model) Prove(key []byte, sel ledger.Selector, cover ledger.Cover) (*led
 		return nil, err
 	}
 	if e.Seq < m.sealed {
-		s := &ledger.SegmentProof{ID: tlog.SegmentID(0, m.sealed-1), Ordinal: e.Seq, Entries: m.sealed}
+		s := &prove.SegmentProof{ID: tlog.SegmentID(0, m.sealed-1), Ordinal: e.Seq, Entries: m.sealed}
 		if s.Root, err = merkle.RootAt(m.sealed, m.subtreeHash); err != nil {
 			return nil, err
 		}
@@ -628,23 +629,23 @@ func (m *model) appendSegment() {
 	m.appendEntry("", tlog.OpSegment, []byte(tlog.SegmentID(0, 0)), []byte(descriptor), "")
 }
 
-func (m *model) ProveLatest([]byte, ledger.LatestOptions, ledger.Cover) (*ledger.LatestProof, error) {
-	return &ledger.LatestProof{}, nil
+func (m *model) ProveLatest([]byte, prove.LatestOptions, prove.Cover) (*prove.LatestProof, error) {
+	return &prove.LatestProof{}, nil
 }
 
-func (m *model) ProveHistory(key []byte, _ ledger.HistoryProofOptions, _ ledger.Cover) (*ledger.RangeProof, error) {
-	return &ledger.RangeProof{Start: key, End: append(slices.Clip(key), 0)}, nil
+func (m *model) ProveHistory(key []byte, _ prove.HistoryProofOptions, _ prove.Cover) (*prove.RangeProof, error) {
+	return &prove.RangeProof{Start: key, End: append(slices.Clip(key), 0)}, nil
 }
 
-func (m *model) ProveRange(o ledger.RangeProofOptions, _ ledger.Cover) (*ledger.RangeProof, error) {
-	return &ledger.RangeProof{Start: o.Start, End: o.End}, nil
+func (m *model) ProveRange(o prove.RangeProofOptions, _ prove.Cover) (*prove.RangeProof, error) {
+	return &prove.RangeProof{Start: o.Start, End: o.End}, nil
 }
 
-func (m *model) ProveEvidence(ledger.EvidenceOptions, ledger.Cover) (*ledger.Evidence, error) {
-	return nil, &ledger.UnboundedError{Latest: math.MinInt64}
+func (m *model) ProveEvidence(prove.EvidenceOptions, prove.Cover) (*prove.Evidence, error) {
+	return nil, &prove.UnboundedError{Latest: math.MinInt64}
 }
 
-func (m *model) ProveIndex(ledger.IndexProofOptions, ledger.Cover) (*ledger.IndexProof, error) {
+func (m *model) ProveIndex(prove.IndexProofOptions, prove.Cover) (*prove.IndexProof, error) {
 	return nil, ledger.ErrUnrecorded
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/prove"
 	"github.com/scribe-ledger/scribe/sign"
 )
 
@@ -58,7 +59,7 @@ func (h proofHandler) proveAnswer(c *call) error {
 	if err := c.read.awaitConsistencyAt(&params, times); err != nil {
 		return err
 	}
-	opts := ledger.AnswerOptions{AnswerRequest: r, Lagging: c.read.localOnly || c.read.age.Measured, Bytes: h.opt.MaxPageBytes / 2}
+	opts := prove.AnswerOptions{AnswerRequest: r, Lagging: c.read.localOnly || c.read.age.Measured, Bytes: h.opt.MaxPageBytes / 2}
 	if r.InLedgerTree {
 		opts.IsOverdue = c.startPageTimer()
 	}
@@ -69,7 +70,7 @@ func (h proofHandler) proveAnswer(c *call) error {
 var errIndexChanged = errors.New("the index changed during the query")
 
 // sendAnswer builds and sends the answer to an accepted request. Its checkpoint covers the entry covered.
-func (h proofHandler) sendAnswer(c *call, opts ledger.AnswerOptions, began time.Time, covered uint64) error {
+func (h proofHandler) sendAnswer(c *call, opts prove.AnswerOptions, began time.Time, covered uint64) error {
 	q := cmp.Or(opts.Question, new(stateproof.Question))
 	var facts listFacts
 	if q.Kind == stateproof.AskQuery {
@@ -134,7 +135,7 @@ func (az *authorization) checkQuestion(q *stateproof.Question) error {
 }
 
 // prepareQuery sets opts.Index and opts.Query, which fills in facts.
-func (h proofHandler) prepareQuery(c *call, opts *ledger.AnswerOptions, facts *listFacts) error {
+func (h proofHandler) prepareQuery(c *call, opts *prove.AnswerOptions, facts *listFacts) error {
 	q := opts.Question
 	x, err := findReadyIndex(c, h.backend.Indexes(), q.Index)
 	if err != nil {
@@ -154,8 +155,8 @@ func (h proofHandler) prepareQuery(c *call, opts *ledger.AnswerOptions, facts *l
 		rows.Start = q.Cursor
 	}
 	reach := x.Reach(terms)
-	opts.Index, opts.Query = x.Definition, func(size uint64) (ledger.QueryExtractOptions, error) {
-		page := ledger.QueryExtractOptions{Limit: int(q.Limit), Bytes: opts.Bytes, Query: ledger.IndexQuery{Index: x.Definition, Span: rows,
+	opts.Index, opts.Query = x.Definition, func(size uint64) (prove.QueryExtractOptions, error) {
+		page := prove.QueryExtractOptions{Limit: int(q.Limit), Bytes: opts.Bytes, Query: ledger.IndexQuery{Index: x.Definition, Span: rows,
 			Supplement: x.Supplement, Reach: reach.Results, Size: h.backend.NextSeq(), AsOf: size - 1, History: q.Superseded, Reverse: q.Reverse,
 			Prefixes: c.auth.scope(), KeysOnly: true, MaxWork: c.queryWorkLimit(), Yield: c.turn.yield}}
 		facts.isDistinct, page.Query.OnSiblings = true, func() { facts.isDistinct = false }
@@ -177,7 +178,7 @@ func (h proofHandler) prepareQuery(c *call, opts *ledger.AnswerOptions, facts *l
 
 // buildAnswer answers a request within the caller's rights. Unless it is lagging, this node must have
 // every relevant write that was acknowledged before began.
-func (c *call) buildAnswer(opts ledger.AnswerOptions, began time.Time, cover ledger.Cover) (*stateproof.Answer, *stateproof.Statement, error) {
+func (c *call) buildAnswer(opts prove.AnswerOptions, began time.Time, cover prove.Cover) (*stateproof.Answer, *stateproof.Statement, error) {
 	node, ok := c.backend.(AnswerProver)
 	if !ok {
 		return nil, nil, cannotSign()

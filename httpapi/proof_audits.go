@@ -116,7 +116,7 @@ func (h proofHandler) proveAudit(c *call) error {
 	if err := c.requireLevel(h.backend, ledger.LevelAudits, "an auditor's confirmation"); err != nil {
 		return err
 	}
-	audits, l := h.signingState().Audits, node.Ledger()
+	audits := h.signingState().Audits
 	i := slices.IndexFunc(audits, func(a sign.Audit) bool { return a.Auditor == key.String() })
 	if i < 0 {
 		return notConfirmed("the ledger has no confirmation by this key of " + key.Name())
@@ -125,7 +125,7 @@ func (h proofHandler) proveAudit(c *call) error {
 	if last := slices.Max(r.Seqs); last >= size {
 		return notConfirmed(fmt.Sprintf("%s has confirmed %d entries, but not yet entry %d", key.Name(), size, last))
 	}
-	if isHidden, err := l.HideFollowing(c.req.deadlineContext(), r.Seqs[0], size, node.RecordExtract); err != nil || !isHidden {
+	if isHidden, err := node.Extracts().HideFollowing(c.req.deadlineContext(), r.Seqs[0], size, node.RecordExtract); err != nil || !isHidden {
 		return cmp.Or[error](extractError(err), notConfirmed("a proof under this confirmation would show the hashes of too few other entries; wait for the next one"))
 	}
 	if err := c.admitScan(); err != nil {
@@ -133,7 +133,7 @@ func (h proofHandler) proveAudit(c *call) error {
 	}
 	c.resp.out = append(jsonenc.AppendString(append(c.resp.out[:0], `{"checkpoint":`...), audits[i].Note), `,"proofs":[`...)
 	for _, seq := range r.Seqs {
-		proof, err := l.Inclusion(seq, size)
+		proof, err := node.Ledger().Inclusion(seq, size)
 		if err = cmp.Or(err, c.turn.yield()); err != nil {
 			return err
 		}

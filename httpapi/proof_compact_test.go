@@ -9,6 +9,7 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/command"
+	"github.com/scribe-ledger/scribe/ledger/prove"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -90,7 +91,7 @@ func TestTamperedCompactProof(t *testing.T) {
 	// of 26 entries, the first five of each are too new.
 	const asOf = 26
 	x := newVersionedFixture(t, 10, false)
-	whole, err := x.l.ProveRange(ledger.RangeProofOptions{Keys: 9, Bytes: 1 << 20}, func(uint64) (sign.Signed, error) { return x.Covering(t.Context(), 0) })
+	whole, err := prove.New(x.l).ProveRange(prove.RangeProofOptions{Keys: 9, Bytes: 1 << 20}, func(uint64) (sign.Signed, error) { return x.Covering(t.Context(), 0) })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -105,7 +106,7 @@ func TestTamperedCompactProof(t *testing.T) {
 	}
 	for name, c := range map[string]struct {
 		shown  []uint64
-		tamper func(*ledger.RunOfSegment)
+		tamper func(*prove.RunOfSegment)
 	}{
 		"honest":                       {shown: honest},
 		"a hidden key":                 {shown: without(11, 15, 16, 20)},
@@ -118,20 +119,20 @@ func TestTamperedCompactProof(t *testing.T) {
 		"no oldest version":            {shown: without(20)},
 		"no left neighbor":             {shown: without(0, 1, 5)},
 		"no right neighbor":            {shown: without(31)},
-		"an ordinal that closes a gap": {without(15), func(r *ledger.RunOfSegment) { r.Ordinals[5] = 15 }},
-		"a missing ordinal":            {honest, func(r *ledger.RunOfSegment) { r.Ordinals = r.Ordinals[1:] }},
-		"a missing hash":               {honest, func(r *ledger.RunOfSegment) { r.Hashes = r.Hashes[1:] }},
-		"an extra hash":                {honest, func(r *ledger.RunOfSegment) { r.Hashes = append(r.Hashes, leaves[0]) }},
+		"an ordinal that closes a gap": {without(15), func(r *prove.RunOfSegment) { r.Ordinals[5] = 15 }},
+		"a missing ordinal":            {honest, func(r *prove.RunOfSegment) { r.Ordinals = r.Ordinals[1:] }},
+		"a missing hash":               {honest, func(r *prove.RunOfSegment) { r.Hashes = r.Hashes[1:] }},
+		"an extra hash":                {honest, func(r *prove.RunOfSegment) { r.Hashes = append(r.Hashes, leaves[0]) }},
 	} {
-		run := ledger.RunOfSegment{SegmentInclusion: all.SegmentInclusion, Ordinals: slices.Sorted(slices.Values(c.shown))}
+		run := prove.RunOfSegment{SegmentInclusion: all.SegmentInclusion, Ordinals: slices.Sorted(slices.Values(c.shown))}
 		for _, ordinal := range run.Ordinals {
 			run.Records = append(run.Records, all.Records[ordinal])
 		}
 		if run.Hashes = multiProofOf(t, leaves, run.Ordinals); c.tamper != nil {
 			c.tamper(&run)
 		}
-		response := appendRangeProof(nil, &ledger.RangeProof{AsOf: whole.AsOf, Start: []byte("k"), End: []byte("k3"),
-			Checkpoint: whole.Checkpoint, Segments: []ledger.RunOfSegment{run}}, "")
+		response := appendRangeProof(nil, &prove.RangeProof{AsOf: whole.AsOf, Start: []byte("k"), End: []byte("k3"),
+			Checkpoint: whole.Checkpoint, Segments: []prove.RunOfSegment{run}}, "")
 		_, err := client.CheckComplete(response, client.CompleteClaim{Start: "k", End: "k3", AsOf: asOf, Verifiers: []string{x.key.Verifier()}})
 		_, _, _, _, refErr := refRange(response, "k", "k3", asOf, x.key.Verifier())
 		if want := name != "honest"; client.Refused(err) != want || (err != nil) != want || (refErr != nil) != want {

@@ -18,6 +18,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/prove"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -128,7 +129,7 @@ func (c *caller) forgeFile(file, value string) string {
 	testkit.NoError(c.t, err)
 	signed, err := c.node.Covering(c.t.Context(), seq+1)
 	testkit.NoError(c.t, err)
-	p, err := c.node.Ledger().Prove(x.Key(), ledger.Selector{}, func(uint64) (sign.Signed, error) { return signed, nil })
+	p, err := prove.New(c.node.Ledger()).Prove(x.Key(), ledger.Selector{}, func(uint64) (sign.Signed, error) { return signed, nil })
 	testkit.NoError(c.t, err)
 	doc["extract"] = map[string]any{"record": p.Record, "index": seq, "proof": json.RawMessage(jsonenc.AppendHashes(nil, p.Inclusion))}
 	doc["checkpoint"], doc["id"] = signed.Note, s.Claim.ID(&signed.Checkpoint).String()

@@ -13,6 +13,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/prove"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -51,7 +52,7 @@ func (f *forger) shouldTruncate() bool { return rapid.IntRange(0, 99).Draw(f.t, 
 
 // forgedSegment is a segment that was recorded at some point.
 type forgedSegment struct {
-	ledger.SegmentInclusion
+	prove.SegmentInclusion
 	tlog.Descriptor
 	order  []ledger.Entry // in leaf order
 	leaves []merkle.Hash
@@ -86,7 +87,7 @@ func (f *forger) pickSegment(next uint64) *forgedSegment {
 		fits = f.records
 	}
 	i := rapid.SampledFrom(fits).Draw(f.t, "record")
-	s := &forgedSegment{SegmentInclusion: ledger.SegmentInclusion{Seq: uint64(i), Record: recordOf(f.t, &f.x.all[i]), Descriptor: f.x.all[i].Value,
+	s := &forgedSegment{SegmentInclusion: prove.SegmentInclusion{Seq: uint64(i), Record: recordOf(f.t, &f.x.all[i]), Descriptor: f.x.all[i].Value,
 		Inclusion: pathOf(f.t, f.leaves, i)}}
 	s.Descriptor, _ = tlog.ParseDescriptor(f.x.all[i].Value)
 	s.order = slices.Clone(f.x.all[s.FirstSeq : s.LastSeq+1])
@@ -120,7 +121,7 @@ func (f *forger) anySize() uint64 {
 }
 
 func (f *forger) forgeLatest(key string) []byte {
-	p := &ledger.LatestProof{AsOf: f.anySize(), Checkpoint: f.signed}
+	p := &prove.LatestProof{AsOf: f.anySize(), Checkpoint: f.signed}
 	for next := p.AsOf; next > 0 && len(p.Segments) < 50 && !f.shouldTruncate(); {
 		s := f.pickSegment(next)
 		at := s.findVersion(key, ^uint64(0))
@@ -129,9 +130,9 @@ func (f *forger) forgeLatest(key string) []byte {
 			from = rapid.IntRange(0, len(s.order)-1).Draw(f.t, "first leaf")
 			to = min(from+rapid.IntRange(0, 2).Draw(f.t, "further leaves"), len(s.order)-1)
 		}
-		part := ledger.PlaceInSegment{SegmentInclusion: s.SegmentInclusion}
+		part := prove.PlaceInSegment{SegmentInclusion: s.SegmentInclusion}
 		for _, i := range slices.Compact([]int{from, to}) {
-			part.Leaves = append(part.Leaves, ledger.LeafOfSegment{Ordinal: uint64(i), Record: recordOf(f.t, &s.order[i]),
+			part.Leaves = append(part.Leaves, prove.LeafOfSegment{Ordinal: uint64(i), Record: recordOf(f.t, &s.order[i]),
 				Inclusion: pathOf(f.t, s.leaves, i)})
 		}
 		p.Segments = append(p.Segments, part)
@@ -189,7 +190,7 @@ func TestForgedLatest(t *testing.T) {
 }
 
 func (f *forger) forgeRange(start, end string, asOf uint64) []byte {
-	p := &ledger.RangeProof{AsOf: max(asOf, f.anySize()), Start: []byte(start), Checkpoint: f.signed}
+	p := &prove.RangeProof{AsOf: max(asOf, f.anySize()), Start: []byte(start), Checkpoint: f.signed}
 	if end != "" {
 		p.End = []byte(end)
 	}
@@ -205,7 +206,7 @@ func (f *forger) forgeRange(start, end string, asOf uint64) []byte {
 		if f.shouldLie() {
 			to = rapid.IntRange(from, to).Draw(f.t, "last leaf")
 		}
-		part := ledger.RunOfSegment{SegmentInclusion: s.SegmentInclusion, First: uint64(from), FirstProof: pathOf(f.t, s.leaves, from),
+		part := prove.RunOfSegment{SegmentInclusion: s.SegmentInclusion, First: uint64(from), FirstProof: pathOf(f.t, s.leaves, from),
 			LastProof: pathOf(f.t, s.leaves, to)}
 		for i := from; i <= to; i++ {
 			part.Records = append(part.Records, recordOf(f.t, &s.order[i]))
@@ -223,7 +224,7 @@ func (f *forger) forgeRange(start, end string, asOf uint64) []byte {
 
 // compact converts part to the compact form. It omits the records that a verifier does not need,
 // and sometimes others. The hashes are always correct.
-func (f *forger) compact(part *ledger.RunOfSegment, s *forgedSegment, asOf uint64) {
+func (f *forger) compact(part *prove.RunOfSegment, s *forgedSegment, asOf uint64) {
 	first, last := int(part.First), int(part.First)+len(part.Records)-1
 	hideFrom, hideTo := 0, 0
 	if f.shouldLie() {

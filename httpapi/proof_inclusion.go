@@ -9,6 +9,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/prove"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -41,7 +42,7 @@ func (h proofHandler) proveInclusion(c *call) error {
 
 // checkProof verifies p with the same code that a client uses: the record, the leaf hash, and the
 // paths from the leaf to both roots. A failure means that stored hashes or records are corrupt.
-func checkProof(p *ledger.Proof, key []byte) (tlog.Record, error) {
+func checkProof(p *prove.Proof, key []byte) (tlog.Record, error) {
 	corrupt := func(what string) error { return &vfs.CorruptError{File: "ledger tree", Reason: what} }
 	record, err := tlog.ParseRecord(p.Record)
 	if err != nil {
@@ -64,7 +65,7 @@ func checkProof(p *ledger.Proof, key []byte) (tlog.Record, error) {
 	return record, nil
 }
 
-func appendProof(dst []byte, p *ledger.Proof, record *tlog.Record) []byte {
+func appendProof(dst []byte, p *prove.Proof, record *tlog.Record) []byte {
 	dst = append(dst, '{')
 	dst = jsonenc.AppendBytesField(dst, "key", record.Key)
 	dst = append(dst, `,"seq":`...)

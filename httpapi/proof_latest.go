@@ -10,6 +10,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/position"
 	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/prove"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -98,7 +99,7 @@ func (h proofHandler) proveLatest(c *call) error {
 	if extras.since > h.backend.NextSeq() {
 		extras.since = 0 // the client finds out why when it asks for a consistency proof
 	}
-	var p *ledger.LatestProof
+	var p *prove.LatestProof
 	err = c.readReserved(len(h.backend.Manifest().Segments)*segmentProofBytes, func() (err error) {
 		p, err = h.buildLatestProof(c, &q, key, size, extras)
 		return err
@@ -121,8 +122,8 @@ func (h proofHandler) proveLatest(c *call) error {
 }
 
 // buildLatestProof returns a proof for key that covers at least size entries.
-func (h proofHandler) buildLatestProof(c *call, q *query, key []byte, size uint64, x latestExtras) (*ledger.LatestProof, error) {
-	opts := ledger.LatestOptions{Lagging: c.read.isLagging(q, size)}
+func (h proofHandler) buildLatestProof(c *call, q *query, key []byte, size uint64, x latestExtras) (*prove.LatestProof, error) {
+	opts := prove.LatestOptions{Lagging: c.read.isLagging(q, size)}
 	if !opts.Lagging {
 		opts.MinCheckpoint = max(size, x.since)
 	}
@@ -136,7 +137,7 @@ func (h proofHandler) buildLatestProof(c *call, q *query, key []byte, size uint6
 	}
 	p, err := h.backend.ProveLatest(key, opts, c.read.checkpointFor)
 	if errors.Is(err, ledger.ErrUnrecorded) && c.read.acceptsAnyExtent(q) {
-		p = &ledger.LatestProof{}
+		p = &prove.LatestProof{}
 		p.Checkpoint, err = c.read.awaitCheckpoint(0)
 	}
 	if err != nil {
@@ -149,7 +150,7 @@ func (h proofHandler) buildLatestProof(c *call, q *query, key []byte, size uint6
 }
 
 // appendLatestProof appends the required fields of p, and leaves the object open.
-func appendLatestProof(dst []byte, key []byte, p *ledger.LatestProof) []byte {
+func appendLatestProof(dst []byte, key []byte, p *prove.LatestProof) []byte {
 	dst = append(dst, '{')
 	dst = jsonenc.AppendBytesField(dst, "key", key)
 	dst = append(dst, `,"as_of":`...)
@@ -187,7 +188,7 @@ func appendLatestProof(dst []byte, key []byte, p *ledger.LatestProof) []byte {
 
 // appendSegmentEntry opens the i-th segment of a proof and appends the entry that records the
 // segment.
-func appendSegmentEntry(dst []byte, i int, s *ledger.SegmentInclusion) []byte {
+func appendSegmentEntry(dst []byte, i int, s *prove.SegmentInclusion) []byte {
 	if i > 0 {
 		dst = append(dst, ',')
 	}
@@ -241,7 +242,7 @@ func parseLatestExtras(q *query) (x latestExtras, err error) {
 // proveWithTail returns a proof with a tail, which holds the unsorted entries up to the proof's
 // checkpoint. It returns nil if no such proof can be sent to the caller. If the tail is too long,
 // it first asks the node to sort the entries, unless opts.Lagging is set.
-func (h proofHandler) proveWithTail(c *call, key []byte, opts ledger.LatestOptions) (*ledger.LatestProof, error) {
+func (h proofHandler) proveWithTail(c *call, key []byte, opts prove.LatestOptions) (*prove.LatestProof, error) {
 	opts.MaxTail = longTail
 	if opts.Lagging || h.canRecordTree() {
 		opts.MaxTail = shortTail
@@ -261,10 +262,10 @@ func (h proofHandler) proveWithTail(c *call, key []byte, opts ledger.LatestOptio
 }
 
 // tryTail is like proveWithTail, but uses only the current segments and trees.
-func (h proofHandler) tryTail(c *call, key []byte, opts ledger.LatestOptions) (*ledger.LatestProof, error) {
+func (h proofHandler) tryTail(c *call, key []byte, opts prove.LatestOptions) (*prove.LatestProof, error) {
 	p, err := h.backend.ProveLatest(key, opts, c.read.checkpointFor)
 	switch {
-	case errors.Is(err, ledger.ErrLongTail), errors.Is(err, ledger.ErrUnrecorded):
+	case errors.Is(err, prove.ErrLongTail), errors.Is(err, ledger.ErrUnrecorded):
 		return nil, nil
 	case err != nil:
 		return nil, err
@@ -281,7 +282,7 @@ func (az *authorization) isForeignRecord(record []byte) bool {
 }
 
 // appendExtras appends the optional fields of p, each preceded by a comma.
-func (h proofHandler) appendExtras(dst []byte, c *call, x latestExtras, p *ledger.LatestProof) (_ []byte, err error) {
+func (h proofHandler) appendExtras(dst []byte, c *call, x latestExtras, p *prove.LatestProof) (_ []byte, err error) {
 	if t := p.Tail; t != nil {
 		dst = jsonenc.AppendArray(append(dst, `,"tail":{"records":`...), t.Records, jsonenc.AppendBase64)
 		dst = jsonenc.AppendHashes(append(dst, `,"first_proof":`...), t.FirstProof)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/prove"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -53,13 +54,13 @@ func (h proofHandler) proveRange(c *call) error {
 	// Reserve memory for a page of records, their encoding and their hashes.
 	page := h.opt.MaxPageBytes
 	opts.Bytes, opts.Yield = page/3, c.turn.yield
-	var p *ledger.RangeProof
+	var p *prove.RangeProof
 	err = c.readReserved(page, func() (err error) {
 		p, err = h.backend.ProveRange(opts, c.read.checkpointFor)
 		return err
 	})
 	if errors.Is(err, ledger.ErrUnrecorded) && c.read.acceptsAnyExtent(&q) {
-		p = &ledger.RangeProof{Start: opts.Start, End: opts.End}
+		p = &prove.RangeProof{Start: opts.Start, End: opts.End}
 		p.Checkpoint, err = c.read.awaitCheckpoint(0)
 	}
 	if err != nil {
@@ -91,7 +92,7 @@ func (h proofHandler) proveRange(c *call) error {
 
 // parseRangeProofQuery returns the subrange that q requests and a cursor for the next subrange, whose
 // start key the caller must set.
-func parseRangeProofQuery(q *query) (opts ledger.RangeProofOptions, position cursor, err error) {
+func parseRangeProofQuery(q *query) (opts prove.RangeProofOptions, position cursor, err error) {
 	if opts.Start, opts.End, err = q.parseBounds(); err != nil {
 		return opts, position, err
 	}
@@ -139,7 +140,7 @@ func emptyRange() *problem {
 	return badRequest("the range is empty: start must be less than end, and the range must overlap prefix")
 }
 
-func appendRangeProof(dst []byte, p *ledger.RangeProof, next string) []byte {
+func appendRangeProof(dst []byte, p *prove.RangeProof, next string) []byte {
 	dst = append(dst, '{')
 	dst = jsonenc.AppendBytesField(dst, "start", p.Start)
 	if p.End != nil {
@@ -165,7 +166,7 @@ func appendRangeProof(dst []byte, p *ledger.RangeProof, next string) []byte {
 }
 
 // appendRun appends the fields that hold a segment's records and prove their positions.
-func appendRun(dst []byte, s *ledger.RunOfSegment) []byte {
+func appendRun(dst []byte, s *prove.RunOfSegment) []byte {
 	if s.Ordinals == nil {
 		dst = append(dst, `,"first":`...)
 		dst = strconv.AppendUint(dst, s.First, 10)
@@ -205,7 +206,7 @@ func (h proofHandler) proveHistory(c *call) error {
 	if err != nil {
 		return err
 	}
-	opts := ledger.HistoryProofOptions{Before: math.MaxUint64, Cover: math.MaxUint64,
+	opts := prove.HistoryProofOptions{Before: math.MaxUint64, Cover: math.MaxUint64,
 		Versions: min(cmp.Or(limit, defaultLimit), maxLimit), Bytes: h.opt.MaxPageBytes / 3}
 	end := append(bytes.Clone(key), 0)
 	if sel.Kind == ledger.AsOfSeq {
@@ -233,13 +234,13 @@ func (h proofHandler) proveHistory(c *call) error {
 		return err
 	}
 	records := min(opts.Versions*(len(key)+maxRecordOverhead), opts.Bytes)
-	var p *ledger.RangeProof
+	var p *prove.RangeProof
 	err = c.readReserved(3*records+len(h.backend.Manifest().Segments)*segmentProofBytes, func() (err error) {
 		p, err = h.backend.ProveHistory(key, opts, c.read.checkpointFor)
 		return err
 	})
 	if errors.Is(err, ledger.ErrUnrecorded) && c.read.acceptsAnyExtent(&q) {
-		p = &ledger.RangeProof{Start: key, End: append(bytes.Clone(key), 0)}
+		p = &prove.RangeProof{Start: key, End: append(bytes.Clone(key), 0)}
 		p.Checkpoint, err = c.read.awaitCheckpoint(0)
 	}
 	if err != nil {

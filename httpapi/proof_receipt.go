@@ -11,6 +11,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/trust"
 	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/prove"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -33,7 +34,7 @@ func (w *checkpointWait) isCertain() bool {
 
 // cover keeps the proofs of one response under one checkpoint if it can, so that the client needs only
 // one consistency proof.
-func (w *checkpointWait) cover(c *call) ledger.Cover {
+func (w *checkpointWait) cover(c *call) prove.Cover {
 	return func(seq uint64) (_ sign.Signed, err error) {
 		if w.signed.Size <= seq {
 			w.signed, err = c.read.awaitCheckpoint(seq)
@@ -165,12 +166,12 @@ func (c *call) appendOptionalField(dst []byte, name, text string, err error) []b
 
 // prover is the part of ProofReader that proves one entry.
 type prover interface {
-	Prove(key []byte, sel ledger.Selector, cover ledger.Cover) (*ledger.Proof, error)
+	Prove(key []byte, sel ledger.Selector, cover prove.Cover) (*prove.Proof, error)
 }
 
 // portableProof returns the proof of an entry in C2SP tlog-proof format, including the entry's
 // record.
-func portableProof(from prover, key []byte, seq uint64, cover ledger.Cover) (string, error) {
+func portableProof(from prover, key []byte, seq uint64, cover prove.Cover) (string, error) {
 	p, err := from.Prove(key, ledger.Selector{Kind: ledger.BySeq, Seq: seq}, cover)
 	if err != nil {
 		return "", err

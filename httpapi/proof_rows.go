@@ -6,6 +6,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/prove"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -23,10 +24,10 @@ func isRowRecord(record []byte) bool {
 }
 
 // endsWithRow reports whether a run has a row. Rows sort last.
-func endsWithRow(s ledger.RunOfSegment) bool { return isRowRecord(s.Records[len(s.Records)-1]) }
+func endsWithRow(s prove.RunOfSegment) bool { return isRowRecord(s.Records[len(s.Records)-1]) }
 
 // checkNeighbors returns an error if the caller must not see the right neighbors in p.
-func (az *authorization) checkNeighbors(p *ledger.RangeProof) error {
+func (az *authorization) checkNeighbors(p *prove.RangeProof) error {
 	if az.hasPrefixes() && slices.ContainsFunc(p.Segments, endsWithRow) {
 		return errRevealsRow
 	}
@@ -34,8 +35,8 @@ func (az *authorization) checkNeighbors(p *ledger.RangeProof) error {
 }
 
 // checkLeaves is like checkNeighbors for a newest-version proof.
-func (az *authorization) checkLeaves(p *ledger.LatestProof) error {
-	hasRow := func(s ledger.PlaceInSegment) bool { return isRowRecord(s.Leaves[len(s.Leaves)-1].Record) }
+func (az *authorization) checkLeaves(p *prove.LatestProof) error {
+	hasRow := func(s prove.PlaceInSegment) bool { return isRowRecord(s.Leaves[len(s.Leaves)-1].Record) }
 	if az.hasPrefixes() && slices.ContainsFunc(p.Segments, hasRow) {
 		return errRevealsRow
 	}

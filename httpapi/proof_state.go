@@ -12,6 +12,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/internal/server/capability"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/prove"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
 )
@@ -36,7 +37,7 @@ func proofUnavailable(cause string) *problem {
 
 // stateProofError returns proofUnavailable if err means that no state proof can be built now.
 func stateProofError(err error) error {
-	for _, cause := range []error{ledger.ErrUnrecorded, ledger.ErrLongTail, ledger.ErrLargeProof, merkle.ErrRange, sign.ErrNoSigner} {
+	for _, cause := range []error{ledger.ErrUnrecorded, prove.ErrLongTail, prove.ErrLargeProof, merkle.ErrRange, sign.ErrNoSigner} {
 		if errors.Is(err, cause) {
 			return proofUnavailable(err.Error())
 		}
@@ -45,7 +46,7 @@ func stateProofError(err error) error {
 }
 
 // readStateOptions reads the request for a state proof, and waits for the state that it requires.
-func (h proofHandler) readStateOptions(c *call) (opts ledger.StateProofOptions, _ error) {
+func (h proofHandler) readStateOptions(c *call) (opts prove.StateProofOptions, _ error) {
 	c.body.unread = true // until the body has been read
 	q, err := c.req.parseQuery()
 	if err != nil {
@@ -67,8 +68,8 @@ func (h proofHandler) readStateOptions(c *call) (opts ledger.StateProofOptions, 
 }
 
 // proofProgress returns a function that charges for the memory of a proof, and lets a scan take turns.
-func (c *call) proofProgress(isScan bool) func(ledger.EvidenceSize) error {
-	return func(size ledger.EvidenceSize) error {
+func (c *call) proofProgress(isScan bool) func(prove.EvidenceSize) error {
+	return func(size prove.EvidenceSize) error {
 		if err := c.chargeStateProof(size); err != nil {
 			return err
 		}
@@ -83,7 +84,7 @@ func isStateScan(r *stateproof.Request) bool {
 	return len(r.Keys) > maxPointKeys || len(r.Ranges)+len(r.Histories) > 0
 }
 
-func (c *call) chargeStateProof(size ledger.EvidenceSize) error {
+func (c *call) chargeStateProof(size prove.EvidenceSize) error {
 	return c.usage.expansion.charge(stateProofMemory(size) - c.usage.expansion.used)
 }
 
@@ -127,7 +128,7 @@ func (h proofHandler) proveState(c *call) error {
 }
 
 // buildWithValues returns a completed proof, and the size of its checkpoint.
-func (h proofHandler) buildWithValues(c *call, prover StateProver, opts ledger.StateProofOptions) (*ledger.StateProof, uint64, error) {
+func (h proofHandler) buildWithValues(c *call, prover StateProver, opts prove.StateProofOptions) (*prove.StateProof, uint64, error) {
 	var checkpointSize uint64
 	p, err := h.buildStateProof(c, prover, opts, func(seq uint64) (sign.Signed, error) {
 		signed, err := c.read.signedCheckpointFor(seq)
@@ -155,7 +156,7 @@ func (h proofHandler) parseFollowing(c *call, asOf uint64) (uint64, error) {
 
 // stateProofMemory returns the memory that a proof takes until it is encoded: the records and hashes,
 // the plaintext of the values, and the encoding of both.
-func stateProofMemory(size ledger.EvidenceSize) int { return 2 * (size.LeafBytes + size.ValueBytes) }
+func stateProofMemory(size prove.EvidenceSize) int { return 2 * (size.LeafBytes + size.ValueBytes) }
 
 func readProofRequest[Request any](c *call, mediaType string, parse func([]byte) (Request, error)) (r Request, _ error) {
 	if c.req.Header.Get("Content-Type") != mediaType {
@@ -179,7 +180,7 @@ func stateRequestTooLarge() error {
 }
 
 // buildStateProof builds a proof. If its tail would be too long, it first has the entries sorted.
-func (h proofHandler) buildStateProof(c *call, prover StateProver, opts ledger.StateProofOptions, cover ledger.Cover) (*ledger.StateProof, error) {
+func (h proofHandler) buildStateProof(c *call, prover StateProver, opts prove.StateProofOptions, cover prove.Cover) (*prove.StateProof, error) {
 	opts.MaxTail = longTail
 	if !opts.Lagging && h.canRecordTree() {
 		// A client that proves many writes already holds most of the tail.
@@ -187,7 +188,7 @@ func (h proofHandler) buildStateProof(c *call, prover StateProver, opts ledger.S
 	}
 	size := h.backend.NextSeq()
 	p, err := prover.ProveState(opts, cover)
-	if !errors.Is(err, ledger.ErrLongTail) || opts.Lagging {
+	if !errors.Is(err, prove.ErrLongTail) || opts.Lagging {
 		return p, err
 	}
 	c.turn.end()
@@ -214,7 +215,7 @@ func (rs *readState) signedCheckpointFor(seq uint64) (sign.Signed, error) {
 }
 
 // completeProof adds the position and the values to p.
-func (c *call) completeProof(p *ledger.StateProof) (err error) {
+func (c *call) completeProof(p *prove.StateProof) (err error) {
 	if p.LastLeaf != (merkle.Hash{}) && c.read.issuesPositions() {
 		p.Position = position.After(p.Size-1, p.LastLeaf).String()
 	}
@@ -227,7 +228,7 @@ func (c *call) completeProof(p *ledger.StateProof) (err error) {
 }
 
 // sendStateProof completes p and sends it.
-func sendStateProof(c *call, p *ledger.StateProof) error {
+func sendStateProof(c *call, p *prove.StateProof) error {
 	if err := c.completeProof(p); err != nil {
 		return err
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
-	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/prove"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -15,21 +15,21 @@ import (
 const asStateProof = "Content-Type: " + stateproof.MediaType
 
 // ProveState implements StateProver.
-func (x *ledgerFixture) ProveState(opts ledger.StateProofOptions, cover ledger.Cover) (*ledger.StateProof, error) {
-	return x.l.ProveState(opts, cover)
+func (x *ledgerFixture) ProveState(opts prove.StateProofOptions, cover prove.Cover) (*prove.StateProof, error) {
+	return prove.New(x.l).ProveState(opts, cover)
 }
 
 // ProveAnswer implements AnswerProver.
-func (x *ledgerFixture) ProveAnswer(opts ledger.AnswerOptions, cover ledger.Cover) (*ledger.Answer, error) {
-	return x.l.ProveAnswer(opts, cover)
+func (x *ledgerFixture) ProveAnswer(opts prove.AnswerOptions, cover prove.Cover) (*prove.Answer, error) {
+	return prove.New(x.l).ProveAnswer(opts, cover)
 }
 
 // SigningKeys implements AnswerProver.
 func (x *ledgerFixture) SigningKeys() []*sign.Key { return []*sign.Key{x.key} }
 
 // ProveIndexState implements StateProver.
-func (x *ledgerFixture) ProveIndexState(opts ledger.IndexProofOptions, held stateproof.Held, cover ledger.Cover) (*ledger.StateProof, error) {
-	return x.l.ProveIndexState(opts, held, cover)
+func (x *ledgerFixture) ProveIndexState(opts prove.IndexProofOptions, held stateproof.Held, cover prove.Cover) (*prove.StateProof, error) {
+	return prove.New(x.l).ProveIndexState(opts, held, cover)
 }
 
 // A stateReader requests state proofs and verifies them, as a client does.

@@ -9,6 +9,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/server/capability"
 	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/prove"
 )
 
 // A writeProof collects what the parameter prove needs to know about the applied writes of a request.
@@ -72,7 +73,7 @@ func (p *writeProof) build(c *call) (answer, state []byte) {
 		return nil, nil
 	}
 	cover := p.cover(c)
-	opts := ledger.AnswerOptions{Progress: c.proofProgress(false)}
+	opts := prove.AnswerOptions{Progress: c.proofProgress(false)}
 	opts.Held.Pin, opts.Included = p.since, p.entries
 	switch n := len(p.dependent); {
 	case n == 0:
@@ -105,8 +106,8 @@ func (p *writeProof) awaitEntries(c *call) error {
 
 // buildState proves the dependent keys before the first write that has any, and all entries from there up
 // to the last such write.
-func (p *writeProof) buildState(c *call, cover ledger.Cover) []byte {
-	opts := ledger.StateProofOptions{Progress: c.proofProgress(false)}
+func (p *writeProof) buildState(c *call, cover prove.Cover) []byte {
+	opts := prove.StateProofOptions{Progress: c.proofProgress(false)}
 	opts.Held, opts.AsOf = *cmp.Or(p.view, &stateproof.Held{Pin: p.since}), math.MaxUint64
 	last := uint64(0)
 	for _, k := range p.dependent {

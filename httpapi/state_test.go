@@ -15,6 +15,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/ledger/prove"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -115,20 +116,20 @@ func TestCheckProofRejects(t *testing.T) {
 		m.put("a", fmt.Sprint(i))
 	}
 	m.sealed = 6
-	for name, spoil := range map[string]func(*ledger.Proof){
-		"nothing":         func(*ledger.Proof) {},
-		"record":          func(p *ledger.Proof) { p.Record[len(p.Record)-1] ^= 1 },
-		"record cut":      func(p *ledger.Proof) { p.Record = p.Record[:5] },
-		"leaf":            func(p *ledger.Proof) { p.Leaf[3] ^= 1 },
-		"root":            func(p *ledger.Proof) { p.Root[0] ^= 1 },
-		"size":            func(p *ledger.Proof) { p.TreeSize = 4 },
-		"path":            func(p *ledger.Proof) { p.Inclusion[1][0] ^= 1 },
-		"path cut":        func(p *ledger.Proof) { p.Inclusion = p.Inclusion[1:] },
-		"segment root":    func(p *ledger.Proof) { p.Segment.Root[0] ^= 1 },
-		"segment ordinal": func(p *ledger.Proof) { p.Segment.Ordinal++ },
-		"segment path":    func(p *ledger.Proof) { p.Segment.Inclusion[0][0] ^= 1 },
-		"other entry":     func(p *ledger.Proof) { p.Entry = &m.log[5] },
-		"other key": func(p *ledger.Proof) {
+	for name, spoil := range map[string]func(*prove.Proof){
+		"nothing":         func(*prove.Proof) {},
+		"record":          func(p *prove.Proof) { p.Record[len(p.Record)-1] ^= 1 },
+		"record cut":      func(p *prove.Proof) { p.Record = p.Record[:5] },
+		"leaf":            func(p *prove.Proof) { p.Leaf[3] ^= 1 },
+		"root":            func(p *prove.Proof) { p.Root[0] ^= 1 },
+		"size":            func(p *prove.Proof) { p.TreeSize = 4 },
+		"path":            func(p *prove.Proof) { p.Inclusion[1][0] ^= 1 },
+		"path cut":        func(p *prove.Proof) { p.Inclusion = p.Inclusion[1:] },
+		"segment root":    func(p *prove.Proof) { p.Segment.Root[0] ^= 1 },
+		"segment ordinal": func(p *prove.Proof) { p.Segment.Ordinal++ },
+		"segment path":    func(p *prove.Proof) { p.Segment.Inclusion[0][0] ^= 1 },
+		"other entry":     func(p *prove.Proof) { p.Entry = &m.log[5] },
+		"other key": func(p *prove.Proof) {
 			*p = *mustProve(t, m, 4)
 			p.Record = append([]byte(nil), p.Record...)
 			p.Record[20]++
@@ -145,7 +146,7 @@ func TestCheckProofRejects(t *testing.T) {
 	}
 }
 
-func mustProve(t *testing.T, m *model, seq uint64) *ledger.Proof {
+func mustProve(t *testing.T, m *model, seq uint64) *prove.Proof {
 	t.Helper()
 	p, err := m.Prove([]byte("a"), ledger.Selector{Kind: ledger.BySeq, Seq: seq}, m.noCheckpoint)
 	if err != nil {

@@ -284,14 +284,3 @@ func benchKeys(b *testing.B, l *Ledger, reverse bool) *KeyIterator {
 	}
 	return it
 }
-
-// BenchmarkProve measures the proof of a random key in both trees.
-func BenchmarkProve(b *testing.B) {
-	l := filledLedger(b, 1)
-	rng := rand.New(rand.NewPCG(3, 4))
-	for b.Loop() {
-		if _, err := l.Prove(benchKey(rng.IntN(benchEntries)), Selector{}, nil); err != nil {
-			b.Fatal(err)
-		}
-	}
-}

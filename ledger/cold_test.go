@@ -399,14 +399,14 @@ func TestRenewMeta(t *testing.T) {
 	flipByte(t, r.mem, r.l.dir.metaFile(id), 30)
 	var reported error
 	r.l.corruption.object = func(err error) { reported = err }
-	if _, err := r.l.Prove([]byte("k/1"), Selector{}, nil); err != nil || !vfs.IsCorrupt(reported) {
+	if _, err := ProveEntry(r.l, []byte("k/1"), Selector{}); err != nil || !vfs.IsCorrupt(reported) {
 		t.Fatalf("proof from a corrupt metadata tail: %v; reported: %v", err, reported)
 	}
 	r.l.corruption.object = func(err error) { corruptErr = err }
 	if err := r.l.RenewMeta(context.Background(), id); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := r.l.Prove([]byte("k/1"), Selector{}, nil); err != nil || corruptErr != nil || tiers(r.l) != "cold" {
+	if _, err := ProveEntry(r.l, []byte("k/1"), Selector{}); err != nil || corruptErr != nil || tiers(r.l) != "cold" {
 		t.Fatalf("%v; reported: %v; %s", err, corruptErr, tiers(r.l))
 	}
 	if err := compactAll(r.l); err != nil {

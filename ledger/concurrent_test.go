@@ -244,29 +244,22 @@ func readEntries(l *Ledger, n uint64) error {
 }
 
 func readProof(l *Ledger, n uint64) error {
-	p, err := l.Prove(keyOf(n), Selector{}, nil)
-	var absent *NotFoundError
-	if errors.As(err, &absent) {
+	_, err := ProveEntry(l, keyOf(n), Selector{})
+	if errors.As(err, new(*NotFoundError)) {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	if err := merkle.VerifyInclusion(p.Leaf, p.Entry.Seq, p.TreeSize, p.Inclusion, p.Root); err != nil {
-		return err
-	}
-	if g := p.Segment; g != nil {
-		if err := merkle.VerifyInclusion(p.Leaf, g.Ordinal, g.Entries, g.Inclusion, g.Root); err != nil {
-			return err
-		}
-	}
-	from := n % (p.TreeSize + 1)
-	old, now, proof, err := l.Consistency(from, p.TreeSize)
+
+	size, root := l.Root()
+	from := n % (size + 1)
+	old, now, proof, err := l.Consistency(from, size)
 	if err != nil {
 		return err
 	}
-	if now != p.Root {
-		return fmt.Errorf("two roots of %d entries", p.TreeSize)
+	if now != root {
+		return fmt.Errorf("two roots of %d entries", size)
 	}
-	return merkle.VerifyConsistency(from, p.TreeSize, old, now, proof)
+	return merkle.VerifyConsistency(from, size, old, now, proof)
 }

@@ -28,7 +28,7 @@
 //	snapshot     sending, staging and installing the state, for catch-up and backups
 //	verify       checking and repairing copies of segments
 //	tree         the ledger's Merkle tree, its old pages, and the trees within a memtable
-//	prove        proofs
+//	handle       what package prove reads: views, sorted trees and their records
 //	filters      key filters and the key index, which shorten lookups and proofs of absence
 //	index        secondary indexes
 //	erasure      subjects and their status

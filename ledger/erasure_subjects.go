@@ -41,7 +41,7 @@ func (l *Ledger) FindSubjects(ctx context.Context, keys [][]byte, size uint64) (
 	}
 	width := 1
 	if slices.ContainsFunc(v.tables, (*table).isCold) {
-		width = min(len(keys), maxOverlap)
+		width = min(len(keys), MaxOverlap)
 	}
 
 	// Only writes call this, and waiting reads can hold all of the other workers.

@@ -18,10 +18,10 @@ import (
 // minFilterEntries is the size of the smallest segment that has a key filter.
 const minFilterEntries = 1000
 
-// A keyFilter is the open filter file of a segment. It outlives the segment's eviction.
-type keyFilter struct {
+// A KeyFilter is the open filter file of a segment. It outlives the segment's eviction.
+type KeyFilter struct {
 	// record is the filter record, without a descriptor. It is set once, under owner.mu.
-	record *segmentRecord
+	record *TreeRecord
 
 	owner     *keyFilters
 	segment   tlog.Descriptor
@@ -48,7 +48,7 @@ type keyFilters struct {
 	isClosed bool // guarded by filesMu
 
 	mu       sync.Mutex
-	open     map[tlog.Descriptor]*keyFilter   // guarded by mu
+	open     map[tlog.Descriptor]*KeyFilter   // guarded by mu
 	disputed map[stateproof.FilterRecord]bool // roots that the majority rejects; guarded by mu
 
 	retries    map[tlog.Descriptor]filterRetry // owned by step
@@ -58,7 +58,7 @@ type keyFilters struct {
 
 func newKeyFilters(l *Ledger) *keyFilters {
 	s := &keyFilters{l: l, wakeup: make(chan struct{}, 1), done: make(chan struct{}),
-		open: make(map[tlog.Descriptor]*keyFilter), disputed: make(map[stateproof.FilterRecord]bool),
+		open: make(map[tlog.Descriptor]*KeyFilter), disputed: make(map[stateproof.FilterRecord]bool),
 		retries: make(map[tlog.Descriptor]filterRetry)}
 	s.index = keyIndex{owner: s, hasList: make(map[tlog.Descriptor]bool), listRetries: make(map[tlog.Descriptor]filterRetry)}
 	return s
@@ -66,7 +66,7 @@ func newKeyFilters(l *Ledger) *keyFilters {
 
 // filterOf returns the filter of segment i, or nil unless its file is ready and UnrecordedFilters has
 // found its record. The record may be newer than the caller's checkpoint.
-func (v *view) filterOf(i int) *keyFilter {
+func (v *view) filterOf(i int) *KeyFilter {
 	t := v.tables[i]
 	if f := t.filter.Load(); f != nil && f.isUsableIn(v) {
 		return f
@@ -86,7 +86,7 @@ func (v *view) filterOf(i int) *keyFilter {
 }
 
 // trustedFilter returns the open filter of a segment, or nil if it is missing, dropped or disputed.
-func (s *keyFilters) trustedFilter(segment tlog.Descriptor) *keyFilter {
+func (s *keyFilters) trustedFilter(segment tlog.Descriptor) *KeyFilter {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	f := s.open[segment]
@@ -122,23 +122,26 @@ func (t *table) needsFilter() bool {
 	return t.owner.opts.thresholds.IsReached("ledger.minFilterEntries", int(t.last-t.first+1), minFilterEntries)
 }
 
-func (f *keyFilter) isUsableIn(v *view) bool { return f.state == v.records && !f.isDropped.Load() }
+// Record returns the entry that commits the ledger to the filter. A result of View.FilterOf has one.
+func (f *KeyFilter) Record() *TreeRecord { return f.record }
 
-func (f *keyFilter) commitment() stateproof.FilterRecord {
+func (f *KeyFilter) isUsableIn(v *view) bool { return f.state == v.records && !f.isDropped.Load() }
+
+func (f *KeyFilter) commitment() stateproof.FilterRecord {
 	return stateproof.FilterRecord{Segment: f.segment, Root: f.reader.Root()}
 }
 
-// excludes reports whether the filter shows that the segment has no version of the key. After an
+// Excludes reports whether the filter shows that the segment has no version of the key. After an
 // error, the caller must do without the filter.
-func (f *keyFilter) excludes(d *stateproof.KeyDigest) (bool, error) {
+func (f *KeyFilter) Excludes(d *stateproof.KeyDigest) (bool, error) {
 	isExcluded, err := f.reader.Excludes(d)
 	f.dropAfter(err)
 	return isExcluded, err
 }
 
-// prove returns the blocks at the strictly ascending indexes, and their verified multi-proof. After
+// Prove returns the blocks at the strictly ascending indexes, and their verified multi-proof. After
 // an error, the caller must do without the filter.
-func (f *keyFilter) prove(indexes []uint64) ([]stateproof.Block, []merkle.Hash, error) {
+func (f *KeyFilter) Prove(indexes []uint64) ([]stateproof.Block, []merkle.Hash, error) {
 	blocks, proof, err := f.reader.Prove(indexes)
 	if err != merkle.ErrRange {
 		f.dropAfter(err)
@@ -147,7 +150,7 @@ func (f *keyFilter) prove(indexes []uint64) ([]stateproof.Block, []merkle.Hash, 
 }
 
 // dropAfter has the file rebuilt if err is not nil.
-func (f *keyFilter) dropAfter(err error) {
+func (f *KeyFilter) dropAfter(err error) {
 	if err != nil && !f.isDropped.Swap(true) {
 		f.owner.reportUnreadable(f.segment, err)
 		f.owner.wake()
@@ -167,7 +170,7 @@ func (s *keyFilters) wake() {
 }
 
 // list returns the filters that are not dropped and that keep, which runs under mu, selects.
-func (s *keyFilters) list(keep func(*keyFilter) bool) (out []*keyFilter) {
+func (s *keyFilters) list(keep func(*KeyFilter) bool) (out []*KeyFilter) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, f := range s.open {
@@ -193,6 +196,6 @@ func (s *keyFilters) update(edit func()) {
 }
 
 // needsRecord reports whether f awaits a record. The caller must hold mu.
-func (s *keyFilters) needsRecord(f *keyFilter) bool {
+func (s *keyFilters) needsRecord(f *KeyFilter) bool {
 	return f.record == nil && !s.disputed[f.commitment()]
 }

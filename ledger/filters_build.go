@@ -207,7 +207,7 @@ func (s *keyFilters) syncFiles() (missing []*table, v *view, err error) {
 	}
 
 	// Forget the segments that the view no longer has.
-	s.closeFilters(func(f *keyFilter) bool { return !f.isUsableIn(v) || !v.hasSegment(f.segment) })
+	s.closeFilters(func(f *KeyFilter) bool { return !f.isUsableIn(v) || !v.hasSegment(f.segment) })
 	s.update(func() {
 		maps.DeleteFunc(s.disputed, func(r stateproof.FilterRecord, _ bool) bool { return !v.hasSegment(r.Segment) })
 	})
@@ -290,15 +290,15 @@ func (s *keyFilters) openFile(segment tlog.Descriptor, v *view) error {
 		return err
 	}
 	s.update(func() {
-		s.open[segment] = &keyFilter{owner: s, segment: segment, file: file, reader: reader, state: v.records}
+		s.open[segment] = &KeyFilter{owner: s, segment: segment, file: file, reader: reader, state: v.records}
 	})
 	return nil
 }
 
 // closeFilters closes the selected filters, and deletes the files of those that were dropped before.
 // A proof that still reads one gets an error. The caller must hold filesMu.
-func (s *keyFilters) closeFilters(selects func(*keyFilter) bool) {
-	var closing []*keyFilter
+func (s *keyFilters) closeFilters(selects func(*KeyFilter) bool) {
+	var closing []*KeyFilter
 	s.update(func() {
 		for segment, f := range s.open {
 			if selects(f) {
@@ -321,7 +321,7 @@ func (s *keyFilters) close() {
 	defer s.filesMu.Unlock()
 	s.isClosed = true
 	s.index.close()
-	s.closeFilters(func(*keyFilter) bool { return true })
+	s.closeFilters(func(*KeyFilter) bool { return true })
 }
 
 // buildBeforeEviction builds and verifies t's filter while that needs no read from the object store.

@@ -24,7 +24,7 @@ func (l *Ledger) WantFilters() (hasUnrecorded bool) {
 // FilterRoots returns the root of each ready key filter, by segment ID.
 func (l *Ledger) FilterRoots() map[string]merkle.Hash {
 	roots := make(map[string]merkle.Hash)
-	for _, f := range l.filters.list(func(*keyFilter) bool { return true }) {
+	for _, f := range l.filters.list(func(*KeyFilter) bool { return true }) {
 		roots[f.segment.ID()] = f.reader.Root()
 	}
 	return roots
@@ -37,7 +37,7 @@ func (l *Ledger) UnrecordedFilters() (unrecorded []stateproof.FilterRecord, size
 	s := l.filters
 	size = l.published.Load()
 	filters := s.list(s.needsRecord)
-	slices.SortFunc(filters, func(a, b *keyFilter) int { return cmp.Compare(a.segment.FirstSeq, b.segment.FirstSeq) })
+	slices.SortFunc(filters, func(a, b *KeyFilter) int { return cmp.Compare(a.segment.FirstSeq, b.segment.FirstSeq) })
 	for _, f := range filters {
 		record, searchErr := l.findFilterRecord(f.commitment())
 		switch {
@@ -58,7 +58,7 @@ func (l *Ledger) UnrecordedFilters() (unrecorded []stateproof.FilterRecord, size
 
 // findFilterRecord returns the newest entry that records want, or nil. Clients may have written other
 // versions of its key.
-func (l *Ledger) findFilterRecord(want stateproof.FilterRecord) (*segmentRecord, error) {
+func (l *Ledger) findFilterRecord(want stateproof.FilterRecord) (*TreeRecord, error) {
 	v, err := l.acquire()
 	if err != nil {
 		return nil, err
@@ -79,8 +79,8 @@ func (l *Ledger) findFilterRecord(want stateproof.FilterRecord) (*segmentRecord,
 			return nil, err
 		}
 		if _, ok := stateproof.ParseFilterRecord(&e.Record); ok {
-			record, err := encodeRecord(*e)
-			return &segmentRecord{seq: e.Seq, record: record, leaf: merkle.LeafHash(record)}, err
+			record, err := EncodeRecord(*e)
+			return &TreeRecord{Seq: e.Seq, Canonical: record, Leaf: merkle.LeafHash(record)}, err
 		}
 	}
 	return nil, nil

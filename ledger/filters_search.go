@@ -137,7 +137,7 @@ func (s *keySearch) mayBeIn(t *table) bool {
 		return true
 	}
 	f.owner.l.metrics.lookupPages.Inc()
-	isExcluded, err := f.excludes(s.keyDigest())
+	isExcluded, err := f.Excludes(s.keyDigest())
 	return err != nil || !isExcluded
 }
 
@@ -162,7 +162,7 @@ func (s *keySearch) keyDigest() *stateproof.KeyDigest {
 }
 
 // filterForLookups returns t's filter, or nil. Unlike a proof, a lookup needs no filter record.
-func (t *table) filterForLookups() *keyFilter {
+func (t *table) filterForLookups() *KeyFilter {
 	if f := t.lookupFilter.Load(); f != nil && !f.isDropped.Load() {
 		return f
 	}

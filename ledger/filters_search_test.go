@@ -101,7 +101,7 @@ func TestLookupsAskTheFilter(t *testing.T) {
 	store.setUnavailable(true)
 	for _, key := range failedLookups(r.l) { // Only the filter's false positives may remain.
 		d := stateproof.DigestOf(key)
-		if isExcluded, err := r.l.peekView().tables[0].filterForLookups().excludes(&d); isExcluded || err != nil {
+		if isExcluded, err := r.l.peekView().tables[0].filterForLookups().Excludes(&d); isExcluded || err != nil {
 			t.Fatalf("the lookup of %s needs the store: %v", key, err)
 		}
 	}

@@ -73,31 +73,31 @@ func (c *cluster) recordFilters(l *Ledger) {
 }
 
 // checkFilter proves a present key's block in segment i against the filter's record.
-func checkFilter(t *testing.T, l *Ledger, i int, key string) *keyFilter {
+func checkFilter(t *testing.T, l *Ledger, i int, key string) *KeyFilter {
 	t.Helper()
 	v := l.peekView()
 	f := v.filterOf(i)
 	if f == nil {
 		t.Fatalf("segment %d has no filter", i)
 	}
-	e, err := v.entryAt(f.record.seq, false)
+	e, err := v.entryAt(f.record.Seq, false)
 	if err != nil {
 		t.Fatal(err)
 	}
 	leaf, err := v.leafAt(e.Seq)
 	recorded, ok := stateproof.ParseFilterRecord(&e.Record)
-	if err != nil || !ok || recorded.Segment != descriptorOf(v.tables[i].Info()) || leaf != f.record.leaf || leaf != merkle.LeafHash(f.record.record) {
+	if err != nil || !ok || recorded.Segment != descriptorOf(v.tables[i].Info()) || leaf != f.record.Leaf || leaf != merkle.LeafHash(f.record.Canonical) {
 		t.Fatalf("entry %d is not the record of segment %d: %v", e.Seq, i, err)
 	}
 	present, absent := stateproof.DigestOf([]byte(key)), stateproof.DigestOf([]byte("absent"))
 	for d, want := range map[stateproof.KeyDigest]bool{present: false, absent: true} {
 		size := stateproof.FilterBlocks(recorded.Segment.Entries)
 		indexes := []uint64{d.BlockIndex(size)}
-		blocks, proof, err := f.prove(indexes)
+		blocks, proof, err := f.Prove(indexes)
 		if err == nil {
 			err = merkle.VerifyMulti([]merkle.Hash{merkle.LeafHash(blocks[0][:])}, indexes, size, proof, recorded.Root)
 		}
-		if got, excludesErr := f.excludes(&d); errors.Join(err, excludesErr) != nil || got != want || blocks[0].Excludes(&d) != want {
+		if got, excludesErr := f.Excludes(&d); errors.Join(err, excludesErr) != nil || got != want || blocks[0].Excludes(&d) != want {
 			t.Fatalf("segment %d: excludes is %v, want %v: %v, %v", i, got, want, err, excludesErr)
 		}
 	}
@@ -184,7 +184,7 @@ func TestCorruptFilterIsRebuilt(t *testing.T) {
 	size, name := r.l.NextSeq(), r.l.dir.filterFile(ids(r.l)[0])
 	f := checkFilter(t, r.l, 0, "0/5")
 	flipByte(t, r.mem, name, 10)
-	if _, _, err := f.prove([]uint64{0}); err == nil || r.l.peekView().filterOf(0) != nil {
+	if _, _, err := f.Prove([]uint64{0}); err == nil || r.l.peekView().filterOf(0) != nil {
 		t.Fatal("a corrupt filter is served")
 	}
 	c.recordFilters(r.l)

@@ -32,5 +32,5 @@ func (s *keyFilters) scrubFilter(ctx context.Context, t *table) {
 func (s *keyFilters) closeDropped() {
 	s.filesMu.Lock()
 	defer s.filesMu.Unlock()
-	s.closeFilters(func(f *keyFilter) bool { return f.isDropped.Load() })
+	s.closeFilters(func(f *KeyFilter) bool { return f.isDropped.Load() })
 }

@@ -115,39 +115,6 @@ func TestRemoteSegmentLacksLedgerNodes(t *testing.T) {
 	wantErrorText(t, err, "too few ledger nodes")
 }
 
-// A misindexedTree finds every key at one ordinal.
-type misindexedTree struct {
-	sortedTree
-	ordinal uint64
-}
-
-func (m misindexedTree) Find([]byte, uint64) (Entry, uint64, bool, error) {
-	return Entry{}, m.ordinal, false, nil
-}
-
-// A prover that followed such an index would return to a key that it has passed.
-func TestProversRejectIndexThatLeadsBack(t *testing.T) {
-	c, err := sealOps(t, op("a"), op("b"), op("c")).l.peekView().provableChain()
-	testkit.NoError(t, err)
-	findingAt := func(ordinal uint64) *link {
-		wrong := c[0]
-		wrong.sortedTree = misindexedTree{wrong.sortedTree, ordinal}
-		return &wrong
-	}
-
-	r, err := beginRun(findingAt(1), []byte("b"), 3)
-	testkit.NoError(t, err)
-	wantCorruption(t, r.countVersions([]byte("b"), 0), "inconsistent with entry 1")
-
-	for isReverse, ordinal := range map[bool]uint64{false: 1, true: 2} {
-		part := &statePart{excerpt: excerpt{link: findingAt(ordinal), size: new(EvidenceSize)}}
-		cursor := keyCursor{statePart: part, isReverse: isReverse}
-		testkit.NoError(t, cursor.moveTo(1))
-		_, err := cursor.skipKey(3)
-		wantCorruption(t, err, "inconsistent with entry 1")
-	}
-}
-
 // newUnbuiltIndex returns a ledger with one document, and an index of fields that awaits its backfill.
 func newUnbuiltIndex(t *testing.T, key, contentType string, fields ...string) (*cluster, *Ledger) {
 	c, l := &cluster{t: t}, newReplica(t, nil).l
@@ -165,43 +132,6 @@ func newUnbuiltIndex(t *testing.T, key, contentType string, fields ...string) (*
 	c.add(add)
 	c.feed(l)
 	return c, l
-}
-
-func TestWrongIndexRowsAreReported(t *testing.T) {
-	// withRowOf returns a ledger whose index has the row that another ledger has derived.
-	withRowOf := func(key string, fields ...string) (*Ledger, IndexProofOptions) {
-		_, other := newUnbuiltIndex(t, key, "", fields...)
-		backfill, err := other.NextBackfill(other.Indexes().Building(), 10)
-		testkit.NoError(t, err)
-
-		c, l := newUnbuiltIndex(t, "k", "", "a", "b")
-		c.add(backfill)
-		c.seal(l)
-		x := l.Indexes().Find("i")
-		span, err := x.Span(index.Query{Eq: []string{"1"}})
-		testkit.NoError(t, err)
-		return l, IndexProofOptions{Definition: x.Definition, Span: span, History: true}
-	}
-
-	l, opts := withRowOf("k", "a", "b")
-	_, err := l.ProveIndex(opts, nil)
-	testkit.NoError(t, err)
-
-	l, opts = withRowOf("z", "a", "b")
-	_, err = l.ProveIndex(opts, nil)
-	wantCorruption(t, err, "entry 0 does not have the key that its index row names")
-
-	l, opts = withRowOf("k", "a")
-	_, err = l.ProveIndex(opts, nil)
-	wantCorruption(t, err, "is not a row of index i")
-
-	it, err := l.QueryIndex(IndexQuery{Index: opts.Definition, Span: opts.Span, Size: l.NextSeq(), AsOf: l.NextSeq()})
-	testkit.NoError(t, err)
-	defer it.Close()
-	if it.Next() {
-		t.Errorf("the query returned %q", it.Entry().Key)
-	}
-	wantErrorText(t, it.Err(), "is not a valid row of index i")
 }
 
 // Without the plaintext, the index would omit the document's fields in clear.

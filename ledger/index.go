@@ -43,7 +43,7 @@ func (v *view) lastReservedKey() (last []byte) {
 		memtables = append(memtables, s.mem)
 	}
 	for _, m := range memtables {
-		source := newMemtableSource(m, &ScanOptions{Start: []byte(system.Root), Reverse: true, AsOf: ^uint64(0), allDeletes: true})
+		source := newMemtableSource(m, &ScanOptions{Start: []byte(system.Root), Reverse: true, AsOf: ^uint64(0), AllDeletes: true})
 		if source.Next() {
 			consider(source.Entry().Key)
 		}

@@ -25,7 +25,7 @@ import (
 type Ledger struct {
 	*core
 	gate   quota.Gate // nil unless the ledger came from WithGate
-	prover prover
+	handle ReadHandle
 }
 
 // A core is the state that a Ledger shares with the results of its WithGate.
@@ -71,7 +71,6 @@ type core struct {
 	holds     holds
 	replay    replayLookups
 	filters   *keyFilters
-	recorded  recentStatements
 
 	dir        *directory
 	files      *fileRefs
@@ -148,7 +147,7 @@ func newLedger(opts Options) *Ledger {
 		visits: l.visits, partition: &l.partition, copies: copiesFor(opts, l.dir), views: &l.views, rebuilder: derivedRebuilder{tree: &l.tree},
 		budget: budgetFor(opts), filters: l.filters, warmer: &l.warmer,
 		workers: &workerPool{size: maxColdWorkers}, lookups: &workerPool{size: maxColdWorkers}}
-	l.prover = prover{ledger: l, tree: &l.tree, segments: l.segments}
+	l.handle = ReadHandle{l, l}
 	return l
 }
 

@@ -53,8 +53,6 @@ var (
 	// ErrUnrecorded means that a ledger restored from an archive has not yet recorded its segments.
 	// Proofs of absence depend on those records.
 	ErrUnrecorded = errors.New("ledger: the restored segments are not recorded in the ledger yet")
-	// ErrLongTail means that the tail of a proof would exceed its limit.
-	ErrLongTail = errors.New("ledger: too many entries follow the sorted ones")
 	// ErrRebuilding means that the ledger has no state until it installs a snapshot from a peer.
 	ErrRebuilding = errors.New("ledger: the state is being rebuilt from the other members")
 )

@@ -10,14 +10,14 @@ import (
 // before each request. A copy shares all mutable state with its original.
 //
 // view.tables has the originals. Code that reads from one of them for a client must call view.gated.
-// Anything that outlives the read, such as a cached chain, must keep the original.
+// Anything that outlives the read, such as cachedTrees, must keep the original.
 
 // WithGate returns the same ledger for the reads of one client. A read passes gate before each request
 // to the object store, and fails with the gate's error. Reads of local and cached data never use the
 // gate, and neither does the work that the ledger does for all clients. The result is only for reading.
 func (l *Ledger) WithGate(gate quota.Gate) *Ledger {
 	gated := &Ledger{core: l.core, gate: gate}
-	gated.prover = prover{ledger: gated, tree: &l.tree, segments: l.segments}
+	gated.handle = ReadHandle{gated, gated}
 	return gated
 }
 

@@ -7,17 +7,17 @@ import (
 )
 
 const (
-	// maxOverlap limits the concurrent reads of one call. A page of 100 entries, with the few
+	// MaxOverlap limits the concurrent reads of one call. A page of 100 entries, with the few
 	// that it looks ahead, takes two round trips.
-	maxOverlap = 52
+	MaxOverlap = 52
 	// maxColdWorkers limits the goroutines that all calls together add for reads from the object
 	// store. It is below the store's own limit on requests, which leaves capacity for single reads.
 	maxColdWorkers = 56
 	// maxNarrowTasks is the most tasks of a call that takes any free workers, and has no share. Nested
 	// calls are mostly that narrow, and would otherwise shrink the share of the call that they serve.
 	maxNarrowTasks = 16
-	// minShare is the least number of local reads that is worth a goroutine.
-	minShare = 8
+	// MinShare is the least number of local reads that is worth a goroutine.
+	MinShare = 8
 	// maxShares limits the goroutines among which one call divides local reads.
 	maxShares = 8
 )
@@ -63,17 +63,17 @@ func (s *segments) forEach(n int, concurrent bool, do func(i int) error) error {
 	if !concurrent {
 		return s.runTasks(n, 1, nil, do)
 	}
-	return s.runTasks(n, maxOverlap, s.workers, do)
+	return s.runTasks(n, MaxOverlap, s.workers, do)
 }
 
-// nextSearchWidth returns the number of segments to search together for the wanted versions of a key,
+// NextSearchWidth returns the number of segments to search together for the wanted versions of a key,
 // after a search of width segments has found some. The width at least doubles.
-func nextSearchWidth(width int, found, wanted uint64) int {
+func NextSearchWidth(width int, found, wanted uint64) int {
 	if found == 0 {
 		return max(1, 2*width)
 	}
-	expected := min(wanted/found, maxOverlap) * uint64(width)
-	return max(1, 2*width, int(min(expected, maxOverlap)))
+	expected := min(wanted/found, MaxOverlap) * uint64(width)
+	return max(1, 2*width, int(min(expected, MaxOverlap)))
 }
 
 // forShares divides n random reads into shares, and calls do for each concurrently. Local reads get
@@ -82,7 +82,7 @@ func (s *segments) forShares(n int, isCold bool, do func(from, to int) error) er
 	if isCold {
 		return s.forEach(n, n > 1, func(i int) error { return do(i, i+1) })
 	}
-	shares := max(1, min(n/minShare, 2*runtime.GOMAXPROCS(0), maxShares))
+	shares := max(1, min(n/MinShare, 2*runtime.GOMAXPROCS(0), maxShares))
 	return s.runTasks(shares, shares, nil, func(i int) error { return do(i*n/shares, (i+1)*n/shares) })
 }
 

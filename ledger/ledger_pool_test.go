@@ -173,7 +173,7 @@ func TestColdListsOverlap(t *testing.T) {
 		query := func() (IndexIterator, error) {
 			return l.QueryIndex(IndexQuery{Index: x.Definition, Span: span, Size: l.NextSeq(), AsOf: l.NextSeq()})
 		}
-		if got := store.measure(readUpTo(t, 80, query)); len(got) > 20 || got[0] != overlapSegments || slices.Max(got) != maxOverlap {
+		if got := store.measure(readUpTo(t, 80, query)); len(got) > 20 || got[0] != overlapSegments || slices.Max(got) != MaxOverlap {
 			t.Errorf("index query: reads per round are %v", got)
 		}
 
@@ -211,7 +211,7 @@ func TestPeekManyOverlaps(t *testing.T) {
 				}
 			}
 		}
-		if got := store.measure(peek(keys, false, overlapKeys)); len(got) > 60 || slices.Max(got) != maxOverlap {
+		if got := store.measure(peek(keys, false, overlapKeys)); len(got) > 60 || slices.Max(got) != MaxOverlap {
 			t.Errorf("reads per round are %v", got)
 		}
 		const callers = 5
@@ -236,7 +236,7 @@ func TestLateCallGetsItsShareOfTheWorkers(t *testing.T) {
 	withEvicted(t, func(t *testing.T, _ *roundStore, r *replica) {
 		const roundTrip = time.Second
 		read := func(blocks int) {
-			err := r.l.segments.runTasks(blocks, maxOverlap, r.l.segments.workers, func(int) error {
+			err := r.l.segments.runTasks(blocks, MaxOverlap, r.l.segments.workers, func(int) error {
 				time.Sleep(roundTrip)
 				return nil
 			})
@@ -245,7 +245,7 @@ func TestLateCallGetsItsShareOfTheWorkers(t *testing.T) {
 			}
 		}
 		var longCall sync.WaitGroup
-		longCall.Go(func() { read(50 * maxOverlap) })
+		longCall.Go(func() { read(50 * MaxOverlap) })
 		time.Sleep(roundTrip / 2)
 
 		began := time.Now()

@@ -30,7 +30,7 @@ type viewState struct {
 	state    *manifest.State
 	retained *retainedSet // the idempotency keys of active
 	refs     atomic.Int64 // one while it is the current view, plus one per reader
-	chain    atomic.Pointer[cachedChain]
+	trees    atomic.Pointer[cachedTrees]
 	coverage [keyindex.Shards]atomic.Pointer[coverage] // cached by keyIndex.coverageOf
 	expiries atomic.Pointer[[]int64]                   // cached by firstRetaining
 
@@ -193,6 +193,14 @@ func (v *view) memtableOf(seq uint64) *memtable.Table {
 		}
 	}
 	return nil
+}
+
+// oldestMemtable returns the memtable that follows the segments.
+func (v *view) oldestMemtable() *memtable.Table {
+	if n := len(v.sealed); n > 0 {
+		return v.sealed[n-1].mem
+	}
+	return v.active
 }
 
 func (v *view) readLeaves(first uint64, dst []merkle.Hash) error {

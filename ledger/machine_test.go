@@ -44,7 +44,7 @@ type machine struct {
 	records [][]byte // all record commands ever returned
 	merges  int      // number of merges decided
 	open    []pinned
-	client  stateClient
+	client  StateClient
 
 	waiting []pendingWrite // checked but not applied
 

@@ -1,4 +1,4 @@
-package ledger
+package ledger_test
 
 import (
 	"fmt"
@@ -7,14 +7,15 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
+	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/command"
+	"github.com/scribe-ledger/scribe/ledger/prove"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
-	"github.com/scribe-ledger/scribe/vfs"
 )
 
 // verifyState returns the state that a new client derives from p.
-func verifyState(t *testing.T, p *StateProof, err error) *stateproof.State {
+func verifyState(t *testing.T, p *prove.StateProof, err error) *stateproof.State {
 	t.Helper()
 	testkit.NoError(t, err)
 	c, _, err := tlog.ParseCheckpoint(p.Checkpoint)
@@ -36,66 +37,69 @@ func wantNewest(t *testing.T, s *stateproof.State, key string, exists bool) {
 // TestStateProofsOfEvictedSegments counts the store reads of proofs, with empty caches.
 func TestStateProofsOfEvictedSegments(t *testing.T) {
 	const segments, results = 40, 20
-	store := newMemStore()
-	c, r := &cluster{t: t}, newReplica(t, func(o *Options) { o.Cold, o.BlockBytes, o.SealBytes = store, 0, 1<<30 })
+	store := ledger.NewMemStore()
+	c, r := ledger.NewCluster(t), ledger.NewReplica(t, func(o *ledger.Options) { o.Cold, o.BlockBytes, o.SealBytes = store, 0, 1<<30 })
 	apply := func(data []byte, err error) {
 		testkit.NoError(t, err)
-		c.add(data)
-		c.feed(r.l)
+		c.Add(data)
+		c.Feed(r.Ledger())
 	}
 	field, _ := index.NewField("a", index.Text)
 	apply(command.EncodeAddIndex("", index.Definition{Name: "i", Fields: []index.Field{field}}))
-	for x := r.l.Indexes().Building(); x != nil; x = r.l.Indexes().Building() {
-		apply(r.l.NextBackfill(x, 10))
+	for x := r.Ledger().Indexes().Building(); x != nil; x = r.Ledger().Indexes().Building() {
+		apply(r.Ledger().NextBackfill(x, 10))
 	}
 	for segment := range segments {
 		var w command.Write
-		for i := range minFilterEntries / 2 {
+		for i := range ledger.MinFilterEntries / 2 {
 			value := fmt.Appendf(nil, `{"a":"%d/%d"}`, i, segment/results)
-			w.Ops = append(w.Ops, WriteOp{Op: tlog.OpPut, Key: fmt.Appendf(nil, "%d/%d", i, segment), Value: value})
+			w.Ops = append(w.Ops, ledger.WriteOp{Op: tlog.OpPut, Key: fmt.Appendf(nil, "%d/%d", i, segment), Value: value})
 		}
-		apply(command.EncodeIndexed(&w, command.Lookups{}, r.l.Indexes()))
-		c.seal(r.l)
+		apply(command.EncodeIndexed(&w, command.Lookups{}, r.Ledger().Indexes()))
+		c.Seal(r.Ledger())
 	}
-	c.recordFilters(r.l)
-	c.tier(store, r)
-	evictAll(t, r.l)
-	countReads := func(read func(l *Ledger)) int {
-		l := r.reopen(t, vfs.CrashOptions{Keep: vfs.KeepAll}).l
+	c.RecordFilters(r.Ledger())
+	c.Tier(store, r)
+	ledger.EvictAll(t, r.Ledger())
+	countReads := func(read func(l *ledger.Ledger)) int {
+		l := r.Restart(t).Ledger()
 		defer l.Close()
-		c.feed(l)
-		c.recordFilters(l)
-		_, err := l.peekView().provableChain() // the records are read once
+		c.Feed(l)
+		c.RecordFilters(l)
+		v, err := l.ReadHandle().Acquire()
 		testkit.NoError(t, err)
-		before := store.reads
+		defer v.Release()
+		_, err = v.RecordedTrees() // the records are read once
+		testkit.NoError(t, err)
+		before := store.Reads()
 		read(l)
-		return store.reads - before
+		return store.Reads() - before
 	}
 
 	// Only the segment that has the key is read: at most two data blocks, and their leaves.
 	for key, want := range map[string]int{"250/0": 4, "none": 0} {
-		if reads := countReads(func(l *Ledger) {
-			o := StateProofOptions{MaxTail: 100, Bytes: 1 << 20}
+		if reads := countReads(func(l *ledger.Ledger) {
+			o := prove.StateProofOptions{MaxTail: 100, Bytes: 1 << 20}
 			o.Keys, o.Histories = [][]byte{[]byte(key)}, []stateproof.History{{Key: []byte(key), Limit: 5}}
-			p, err := l.ProveState(o, nil)
+			p, err := prove.New(l).ProveState(o, nil)
 			wantNewest(t, verifyState(t, p, err), key, want > 0)
 		}); reads > want {
 			t.Errorf("the proof of %q took %d store reads, want at most %d", key, reads, want)
 		}
 	}
 
-	x := r.l.Indexes().Find("i")
+	x := r.Ledger().Indexes().Find("i")
 	span, _ := x.Span(index.Query{Eq: []string{"250/0"}})
-	plain := countReads(func(l *Ledger) {
-		it, err := l.QueryIndex(IndexQuery{Index: x.Definition, Span: span, Size: l.NextSeq(), AsOf: l.NextSeq()})
+	plain := countReads(func(l *ledger.Ledger) {
+		it, err := l.QueryIndex(ledger.IndexQuery{Index: x.Definition, Span: span, Size: l.NextSeq(), AsOf: l.NextSeq()})
 		testkit.NoError(t, err)
 		defer it.Close()
 		for it.Next() {
 		}
 		testkit.NoError(t, it.Err())
 	})
-	proven := countReads(func(l *Ledger) {
-		p, err := l.ProveIndexState(IndexProofOptions{Definition: x.Definition, Span: span, Values: true, Limit: 100, Bytes: 1 << 20}, stateproof.Held{}, nil)
+	proven := countReads(func(l *ledger.Ledger) {
+		p, err := prove.New(l).ProveIndexState(prove.IndexProofOptions{Definition: x.Definition, Span: span, Values: true, Limit: 100, Bytes: 1 << 20}, stateproof.Held{}, nil)
 		s := verifyState(t, p, err)
 		if len(p.Puts) != results+1 || p.Size != p.Sorted {
 			t.Errorf("%d puts as of %d entries, of which %d are sorted", len(p.Puts), p.Size, p.Sorted)
@@ -113,39 +117,40 @@ func TestStateProofsOfEvictedSegments(t *testing.T) {
 // The proofs have no values.
 func BenchmarkProveState(b *testing.B) {
 	for _, segments := range []int{4, 40, 400} {
-		c, r := &cluster{t: b}, newReplica(b, func(o *Options) { o.BlockBytes, o.SealBytes, o.BlockCacheBytes = 0, 1<<30, 0 })
+		c, r := ledger.NewCluster(b), ledger.NewReplica(b, func(o *ledger.Options) { o.BlockBytes, o.SealBytes, o.BlockCacheBytes = 0, 1<<30, 0 })
 		for segment := range segments {
-			var cmd Command
-			for i := range minFilterEntries {
-				cmd.Ops = append(cmd.Ops, op(fmt.Sprintf("%d/%d", i, segment)))
+			var cmd ledger.Command
+			for i := range ledger.MinFilterEntries {
+				cmd.Ops = append(cmd.Ops, ledger.PutOp(fmt.Sprintf("%d/%d", i, segment)))
 			}
-			c.add(mustEncode(b, &cmd))
-			c.seal(r.l)
+			c.Add(ledger.MustEncode(b, &cmd))
+			c.Seal(r.Ledger())
 		}
-		c.recordFilters(r.l)
-		c.add(command.EncodeTree(r.l.NextSeq()))
-		c.feed(r.l)
+		c.RecordFilters(r.Ledger())
+		c.Add(command.EncodeTree(r.Ledger().NextSeq()))
+		c.Feed(r.Ledger())
 		for _, keys := range []int{1, 100} {
-			b.Run(fmt.Sprintf("segments=%d/keys=%d", segments, keys), func(b *testing.B) { benchmarkProveState(b, r.l, keys) })
+			b.Run(fmt.Sprintf("segments=%d/keys=%d", segments, keys), func(b *testing.B) { benchmarkProveState(b, r.Ledger(), keys) })
 		}
 	}
 }
 
-func benchmarkProveState(b *testing.B, l *Ledger, keys int) {
-	signed, err := l.prover.checkpointOver(0, nil)
+func benchmarkProveState(b *testing.B, l *ledger.Ledger, keys int) {
+	checkpoint := tlog.Checkpoint{Origin: l.Origin()}
+	checkpoint.Size, checkpoint.Root = l.Root()
+	note, err := checkpoint.Text()
 	testkit.NoError(b, err)
-	checkpoint, _, err := tlog.ParseCheckpoint(signed.Note)
-	testkit.NoError(b, err)
-	o, at := StateProofOptions{MaxTail: 64}, 0
+	signed, prover := sign.Signed{Checkpoint: checkpoint, Note: note}, prove.New(l)
+	o, at := prove.StateProofOptions{MaxTail: 64}, 0
 	o.Keys = make([][]byte, keys)
 	var view stateproof.View
 	read := func() (bytes int) {
 		for i := range o.Keys {
 			at += 7919
-			o.Keys[i] = fmt.Appendf(o.Keys[i][:0], "%d/0", at%minFilterEntries)
+			o.Keys[i] = fmt.Appendf(o.Keys[i][:0], "%d/0", at%ledger.MinFilterEntries)
 		}
 		o.Held = view.Held(0)
-		p, err := l.ProveState(o, func(uint64) (sign.Signed, error) { return signed, nil })
+		p, err := prover.ProveState(o, func(uint64) (sign.Signed, error) { return signed, nil })
 		testkit.NoError(b, err)
 		encoded := p.Append(nil)
 		decoded, err := stateproof.Decode(encoded)
@@ -169,17 +174,17 @@ func benchmarkProveState(b *testing.B, l *Ledger, keys int) {
 }
 
 func TestStateProofSurvivesCorruptFilter(t *testing.T) {
-	c, _, r := newFilterLedger(t)
-	c.recordFilters(r.l)
-	o := StateProofOptions{Request: stateproof.Request{Keys: [][]byte{[]byte("0/5"), []byte("none")}}, MaxTail: 100}
+	c, _, r := ledger.NewFilterLedger(t)
+	c.RecordFilters(r.Ledger())
+	o := prove.StateProofOptions{Request: stateproof.Request{Keys: [][]byte{[]byte("0/5"), []byte("none")}}, MaxTail: 100}
 	for _, hasBlocks := range []bool{true, false} {
-		p, err := r.l.ProveState(o, nil)
+		p, err := prove.New(r.Ledger()).ProveState(o, nil)
 		s := verifyState(t, p, err)
 		wantNewest(t, s, "0/5", true)
 		wantNewest(t, s, "none", false)
 		if part := p.Parts[1]; len(part.Blocks) > 0 != hasBlocks || len(part.Records) > 0 == hasBlocks {
 			t.Errorf("the second segment has %d blocks and %d leaves", len(part.Blocks), len(part.Records))
 		}
-		flipByte(t, r.mem, r.l.dir.filterFile(ids(r.l)[1]), 10)
+		r.CorruptFilter(t, 1)
 	}
 }

@@ -153,7 +153,7 @@ func (it *historyIterator) needsStore(t *table) bool {
 // Each batch doubles in size, so a caller that stops early causes at most twice the reads it needs.
 // Batches grow faster if the caller is known to want more.
 func (it *historyIterator) readAhead(t *table) {
-	it.aheadSize = min(nextSearchWidth(it.aheadSize, it.sinceBatch, it.wanted), maxOverlap)
+	it.aheadSize = min(NextSearchWidth(it.aheadSize, it.sinceBatch, it.wanted), MaxOverlap)
 	it.sinceBatch = 0
 	batch := []*tableVersions{it.newVersions(t)}
 	for i := len(it.tables) - 1; i >= 0 && len(batch) < it.aheadSize; i-- {

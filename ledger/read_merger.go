@@ -254,7 +254,7 @@ func (s *memtableSource) Err() error { return nil }
 func newTableSource(t *table, o *ScanOptions) keySource {
 	t.countRead()
 	return t.Iter(sstable.IterOptions{Lower: o.Start, Upper: o.End, Reverse: o.Reverse, Since: o.Since, Until: o.AsOf + 1,
-		AllDeletes: o.allDeletes, KeysOnly: o.KeysOnly, LeaveLarge: true, Lazy: true, Reuse: true, Yield: o.Yield})
+		AllDeletes: o.AllDeletes, KeysOnly: o.KeysOnly, LeaveLarge: true, Lazy: true, Reuse: true, Yield: o.Yield})
 }
 
 // loadEntry fills e with a memtable entry. Its slices alias the memtable.

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -66,7 +65,7 @@ func newDormantBooks(t *testing.T, perSegment int) *dormantBooks {
 	c.tier(store.memStore, r)
 	evictAll(t, r.l)
 	// A node keeps the segments' records, and their paths in the ledger tree, on its disk.
-	b.prover.ledger = ledgerWithLeaves{r.l, leaves}
+	b.handle.ordinaryReads = ledgerWithLeaves{r.l, leaves}
 	for i, record := range records {
 		b.peekView().tables[i].record.Store(record)
 	}
@@ -79,32 +78,13 @@ func newDormantBooks(t *testing.T, perSegment int) *dormantBooks {
 }
 
 type ledgerWithLeaves struct {
-	provenLedger
+	ordinaryReads
 	leaves []merkle.Hash
 }
 
 func (l ledgerWithLeaves) ReadLeaves(first uint64, dst []merkle.Hash) error {
 	copy(dst, l.leaves[first:])
 	return nil
-}
-
-// wantProven requests an answer, whose segment parts must have n records.
-func (b *dormantBooks) wantProven(t *testing.T, r stateproof.AnswerRequest, n int) {
-	a, err := b.ProveAnswer(AnswerOptions{AnswerRequest: r, Values: true, Bytes: 1 << 20}, nil)
-	if err != nil {
-		t.Error(err)
-		return
-	}
-	if _, _, err := (stateproof.View{}).VerifyEntries(&a.Proof.Proof, a.Statement.Checkpoint); err != nil {
-		t.Error(err)
-	}
-	proven := 0
-	for _, part := range a.Proof.Parts {
-		proven += len(part.Records)
-	}
-	if proven != n {
-		t.Errorf("%d records are proven, want %d", proven, n)
-	}
 }
 
 func (b *dormantBooks) wantFewRounds(t *testing.T, call func()) {
@@ -122,43 +102,6 @@ func deletesOf(keys ...string) (cmds []*Command) {
 		cmds = append(cmds, &Command{Ops: []WriteOp{{Op: tlog.OpDelete, Key: []byte(key)}}})
 	}
 	return cmds
-}
-
-func TestListOfDormantKeysOverlaps(t *testing.T) {
-	withDormantBooks(t, func(t *testing.T, b *dormantBooks) {
-		found := make([]Lookups, len(b.keys))
-		q := &stateproof.Question{Kind: stateproof.AskKeys}
-		for _, key := range b.keys {
-			q.Keys = append(q.Keys, stateproof.KeyAt{Key: key, Before: b.NextSeq()})
-		}
-		b.wantFewRounds(t, func() {
-			if n, err := b.CheckAll(t.Context(), deletesOf(b.keys...), found); n != len(found) || err != nil {
-				t.Errorf("checked %d commands: %v", n, err)
-			}
-			b.wantProven(t, stateproof.AnswerRequest{Question: q}, len(b.keys))
-		})
-		for i, seq := range b.seqs {
-			if !slices.Equal(found[i].Newest, []Lookup{{Exists: true, Live: true, Seq: seq}}) {
-				t.Fatalf("%s is %+v, want seq %d", b.keys[i], found[i], seq)
-			}
-		}
-	})
-}
-
-func TestStatementOverlaps(t *testing.T) {
-	withDormantBooks(t, func(t *testing.T, b *dormantBooks) {
-		lines := &stateproof.Question{Kind: stateproof.AskHistory, Key: []byte("m"), Limit: dormantPayments + 1}
-		others := stateproof.AnswerRequest{IncludedValues: true}
-		for _, seq := range b.seqs {
-			others.Included = stateproof.AppendSeq(others.Included, seq)
-		}
-		b.wantFewRounds(t, func() {
-			b.wantProven(t, stateproof.AnswerRequest{Question: lines}, dormantPayments)
-			b.wantProven(t, others, len(b.seqs))
-		})
-		others.Included = []stateproof.Run{{First: b.seqs[0], End: b.seqs[0] + maxIncludedAhead + 1}}
-		b.wantProven(t, others, maxIncludedAhead+1)
-	})
 }
 
 func TestLeavesOfHistoryOverlap(t *testing.T) {

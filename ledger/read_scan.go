@@ -22,7 +22,7 @@ type ScanOptions struct {
 	// not return. An error ends the scan.
 	Yield func() error
 
-	allDeletes bool // also return the newest version of each deleted key
+	AllDeletes bool // also return the newest version of each deleted key
 }
 
 // yieldKeys is the number of deleted keys between calls of ScanOptions.Yield.
@@ -97,7 +97,7 @@ func (it *KeyIterator) settle() bool {
 	if it.view == nil || it.err != nil {
 		return false
 	}
-	if !it.opts.allDeletes && m.isOnDeleted() {
+	if !it.opts.AllDeletes && m.isOnDeleted() {
 		it.skipDeleted()
 	}
 	e := m.head()

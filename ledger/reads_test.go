@@ -9,9 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
-	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -40,12 +38,8 @@ func (x *machine) read(t *rapid.T) {
 	x.history(t)
 	x.entries(t)
 	x.time(t)
-	x.prove(t)
 	x.consistency(t)
-	x.proveLatest(t)
-	x.proveCurrent(t)
-	x.proveRange(t)
-	x.proveState(t)
+	CheckProofs(x, t)
 	x.bundle(t)
 }
 
@@ -203,70 +197,6 @@ func (x *machine) time(t *rapid.T) {
 	if n, err := x.l.SeqAtTime(at); err != nil || n != x.m.until(at) {
 		t.Fatalf("%d entries until %d, want %d: %v", n, at, x.m.until(at), err)
 	}
-}
-
-func (x *machine) prove(t *rapid.T) {
-	key, sel := x.drawRead(t)
-	want, wantErr := x.m.pick(key, sel)
-	p, err := x.l.Prove(key, sel, nil)
-	if !reflect.DeepEqual(err, wantErr) {
-		t.Fatalf("prove %q %+v: error %v, want %v", key, sel, err, wantErr)
-	}
-	if err != nil {
-		return
-	}
-	if err := x.checkProof(p, want); err != nil {
-		t.Fatalf("prove %q %+v: %v", key, sel, err)
-	}
-	under := sign.Signed{Note: "signed", Checkpoint: tlog.Checkpoint{Size: rapid.Uint64Range(want.Seq+1, x.m.size()).Draw(t, "size")}}
-	under.Root = x.m.roots[under.Size]
-	p, err = x.l.Prove(key, sel, func(seq uint64) (sign.Signed, error) {
-		if seq != want.Seq {
-			t.Errorf("a checkpoint for entry %d, not %d", seq, want.Seq)
-		}
-		return under, nil
-	})
-	if err != nil || p.TreeSize != under.Size || p.Root != under.Root || p.Checkpoint != "signed" {
-		t.Fatalf("prove %q %+v under %+v: %v, %+v", key, sel, under, err, p)
-	}
-	if err := merkle.VerifyInclusion(p.Leaf, want.Seq, p.TreeSize, p.Inclusion, p.Root); err != nil {
-		t.Fatalf("prove %q %+v under %+v: %v", key, sel, under, err)
-	}
-}
-
-func (x *machine) checkProof(p *Proof, want *Entry) error {
-	if err := compareEntry(p.Entry, want, true, false); err != nil {
-		return err
-	}
-	if p.Leaf != want.Leaf || merkle.LeafHash(p.Record) != want.Leaf {
-		return errors.New("leaf or record is not the entry's")
-	}
-	if p.TreeSize != x.m.size() || p.Root != x.m.roots[p.TreeSize] {
-		return errors.New("root is not that of all entries")
-	}
-	checkpoint := tlog.Checkpoint{Origin: "scribe/" + testCluster, Size: p.TreeSize, Root: p.Root}
-	if text, err := checkpoint.Text(); err != nil || text != p.Checkpoint {
-		return errors.New("checkpoint is not that of all entries")
-	}
-	if err := merkle.VerifyInclusion(p.Leaf, want.Seq, p.TreeSize, p.Inclusion, p.Root); err != nil {
-		return err
-	}
-	if sealed := want.Seq < x.l.Manifest().TreeSize; sealed != (p.Segment != nil) {
-		return errors.New("segment proof must be present exactly when the entry is in a segment")
-	}
-	if p.Segment == nil {
-		return nil
-	}
-	for _, s := range x.l.Manifest().Segments {
-		if want.Seq < s.FirstSeq || want.Seq > s.LastSeq {
-			continue
-		}
-		root := x.m.ever[manifest.Range{FirstSeq: s.FirstSeq, LastSeq: s.LastSeq}]
-		if p.Segment.ID != s.ID || p.Segment.Root != root || p.Segment.Entries != s.Entries {
-			return errors.New("segment proof is for another segment")
-		}
-	}
-	return merkle.VerifyInclusion(p.Leaf, p.Segment.Ordinal, p.Segment.Entries, p.Segment.Inclusion, p.Segment.Root)
 }
 
 func (x *machine) consistency(t *rapid.T) {

@@ -130,12 +130,12 @@ type tableState struct {
 	reads    atomic.Uint64 // successful lookups and scans; see Placed.Reads
 	obsolete atomic.Bool   // the segment was compacted or is now read from another file
 
-	record   atomic.Pointer[segmentRecord] // this segment's record, cached on first use
-	filter   atomic.Pointer[keyFilter]     // cached by view.filterOf
-	blocks   atomic.Pointer[proofBlocks]   // cached by proofBlocks
-	searched atomic.Bool                   // the segment records that it stores are in view.records
+	record   atomic.Pointer[TreeRecord]  // this segment's record, cached on first use
+	filter   atomic.Pointer[KeyFilter]   // cached by view.filterOf
+	blocks   atomic.Pointer[proofBlocks] // cached by proofBlocks
+	searched atomic.Bool                 // the segment records that it stores are in view.records
 
-	lookupFilter atomic.Pointer[keyFilter] // cached by filterForLookups
+	lookupFilter atomic.Pointer[KeyFilter] // cached by filterForLookups
 	spares       sync.Pool                 // of *table; see view.borrow
 }
 

@@ -76,17 +76,18 @@ func (x *recordSeqs) indexTable(t *table) error {
 	return nil
 }
 
-// segmentRecord is the record of a segment.
-type segmentRecord struct {
-	seq        uint64
-	record     []byte // canonical record
-	descriptor []byte // the record's value
-	leaf       merkle.Hash
+// A TreeRecord is the entry that commits the ledger to the root of a sorted tree or of a key filter. It
+// is immutable.
+type TreeRecord struct {
+	Seq        uint64
+	Canonical  []byte // the canonical record
+	Descriptor []byte // the entry's value
+	Leaf       merkle.Hash
 }
 
 // recordOf returns the record of segment i, or nil if the log has not recorded the segment yet, as
 // in a ledger restored from an archive.
-func (v *view) recordOf(i int) (*segmentRecord, error) {
+func (v *view) recordOf(i int) (*TreeRecord, error) {
 	t := v.tables[i]
 	if r := t.record.Load(); r != nil {
 		return r, nil
@@ -112,23 +113,23 @@ func (v *view) recordOf(i int) (*segmentRecord, error) {
 	if err != nil || e == nil {
 		return nil, err
 	}
-	r := &segmentRecord{seq: seq, descriptor: bytes.Clone(e.Value)}
+	r := &TreeRecord{Seq: seq, Descriptor: bytes.Clone(e.Value)}
 	want := descriptorOf(t.Info())
 	if e.Op != tlog.OpSegment || !bytes.Equal(e.Value, want.Append(nil)) {
 		return nil, &DivergedError{What: "segment " + want.ID(), Detail: fmt.Sprintf("entry %d does not record the segment's root %v", seq, want.Root)}
 	}
-	if r.record, err = encodeRecord(*e); err != nil {
+	if r.Canonical, err = EncodeRecord(*e); err != nil {
 		return nil, err
 	}
-	r.leaf = merkle.LeafHash(r.record)
+	r.Leaf = merkle.LeafHash(r.Canonical)
 	t.record.Store(r)
 	return r, nil
 }
 
 // leadingRecords returns the records of the view's segments, stopping at the first segment that has
 // no record.
-func (v *view) leadingRecords() ([]*segmentRecord, error) {
-	records := make([]*segmentRecord, 0, len(v.tables))
+func (v *view) leadingRecords() ([]*TreeRecord, error) {
+	records := make([]*TreeRecord, 0, len(v.tables))
 	for i := range v.tables {
 		r := v.tables[i].record.Load()
 		if r == nil {
@@ -156,4 +157,13 @@ func (v *view) loadRecords(i int) error {
 		_, err := v.recordOf(i + j)
 		return err
 	})
+}
+
+// RecordOverhead is the size of a record's fixed fields.
+const RecordOverhead = tlog.MaxRecordBytes - tlog.MaxKeyBytes - tlog.MaxContentTypeBytes - tlog.MaxPrincipalBytes
+
+// EncodeRecord returns the canonical record of e.
+func EncodeRecord(e Entry) ([]byte, error) {
+	e.Sum()
+	return tlog.AppendRecord(make([]byte, 0, RecordOverhead+len(e.Key)+len(e.ContentType)+len(e.Principal)), &e.Record)
 }

@@ -340,7 +340,7 @@ func TestRepair(t *testing.T) {
 			return err
 		},
 		"exists": func() error {
-			_, err := follower.l.Prove([]byte("k/0"), Selector{Kind: AsOfSeq, Seq: segments[1].LastSeq}, nil)
+			_, err := ProveEntry(follower.l, []byte("k/0"), Selector{Kind: AsOfSeq, Seq: segments[1].LastSeq})
 			return err
 		},
 		"entries": func() error { return walkAll(follower.l.Entries(EntriesOptions{})) },

@@ -42,7 +42,7 @@ func (s *Staging) Examine() (done bool, err error) {
 func (s *Staging) nextBatch() []*stagedPart {
 	left := s.parts[s.next:]
 	n := 0
-	for bytes := uint64(0); !s.l.opts.Manual && n < min(len(left), maxOverlap) && s.needsOnlyTail(left[n]); n++ {
+	for bytes := uint64(0); !s.l.opts.Manual && n < min(len(left), MaxOverlap) && s.needsOnlyTail(left[n]); n++ {
 		bytes += left[n].want.Object.Bytes - left[n].want.Object.MetaOffset
 		if s.l.opts.thresholds.IsExceeded("ledger.maxTailBatchBytes", int(bytes), maxTailBatchBytes) {
 			break

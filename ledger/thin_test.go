@@ -121,8 +121,8 @@ func (r *thinRig) compareProofs(l *Ledger) {
 		if err != nil {
 			r.t.Fatal(err)
 		}
-		want, wantErr := r.whole.l.Prove(e.Key, Selector{}, nil)
-		got, err := l.Prove(e.Key, Selector{}, nil)
+		want, wantErr := ProveEntry(r.whole.l, e.Key, Selector{})
+		got, err := ProveEntry(l, e.Key, Selector{})
 		if err != nil || wantErr != nil || !reflect.DeepEqual(got, want) {
 			r.t.Fatalf("the proofs of entry %d differ: %v, %v", seq, err, wantErr)
 		}

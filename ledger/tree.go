@@ -162,3 +162,11 @@ func (l *Ledger) treeLeaves(tree *tlog.Tree, first uint64, dst []merkle.Hash) bo
 	copy(dst, tile[first-begin:])
 	return true
 }
+
+// Inclusion proves entry seq in the tree of the first size entries. It returns merkle.ErrRange
+// unless seq < size <= NextSeq, and tlog.ErrTreeMismatch if stored leaves do not match the tree.
+func (l *Ledger) Inclusion(seq, size uint64) ([]merkle.Hash, error) {
+	proof, err := l.tree.Load().Inclusion(seq, size, l)
+	l.corruption.report(err)
+	return proof, err
+}

@@ -1,13 +1,11 @@
 package ledger
 
 import (
-	"errors"
 	"testing"
 
 	"pgregory.net/rapid"
 
 	"github.com/scribe-ledger/scribe/ledger/command"
-	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -48,43 +46,6 @@ func (x *machine) sortedRanges() (ranges []SegmentInfo, size uint64) {
 		size = d.LastSeq + 1
 	}
 	return ranges, size
-}
-
-// proveCurrent checks that a proof with a tail covers its whole checkpoint.
-func (x *machine) proveCurrent(t *rapid.T) {
-	key, _ := x.drawRead(t)
-	o := LatestOptions{MinCheckpoint: min(x.drawSeq(t), x.m.size()), MaxTail: rapid.SampledFrom([]int{1, 9, 9999}).Draw(t, "max tail"),
-		Lagging: rapid.Bool().Draw(t, "lagging")}
-	_, sorted := x.sortedRanges()
-	p, err := x.l.ProveLatest(key, o, x.cover(t))
-	if errors.Is(err, ErrLongTail) && x.m.size()-sorted > uint64(o.MaxTail) {
-		return
-	}
-	if err != nil || p.Checkpoint.Size < o.MinCheckpoint {
-		t.Fatalf("prove %q with %+v: %+v, %v", key, o, p, err)
-	}
-	size := p.Checkpoint.Size
-	want := x.m.version(key, size)
-	if !o.Lagging && want != x.m.version(key, x.m.size()) {
-		t.Fatalf("the checkpoint of %d entries lacks the newest version of %q", size, key)
-	}
-	if (want == nil) != (p.Newest == nil) || want != nil && p.Newest.Seq != want.Seq {
-		t.Fatalf("the newest version of %q is %+v, want %+v", key, p.Newest, want)
-	}
-	if inTail := want != nil && want.Seq >= sorted; inTail && (p.AsOf != want.Seq || len(p.Segments) > 0) || !inTail && p.AsOf != sorted {
-		t.Fatalf("the tail starts at %d, after %d segments; %d entries are sorted", p.AsOf, len(p.Segments), sorted)
-	}
-	if size == 0 {
-		return
-	}
-	var leaves []merkle.Hash
-	for _, record := range p.Tail.Records {
-		leaves = append(leaves, merkle.LeafHash(record))
-	}
-	err = merkle.VerifyRun(leaves, p.AsOf, size, p.Tail.FirstProof, p.Tail.LastProof, x.m.roots[size])
-	if err != nil || len(leaves) > o.MaxTail || p.AsOf+uint64(len(leaves)) != size {
-		t.Fatalf("a tail of %d entries from %d under a checkpoint of %d: %v", len(leaves), p.AsOf, size, err)
-	}
 }
 
 // TestRecordsOfTreesAreNotIndexed checks that the memory for finding the records of segments does

@@ -149,7 +149,7 @@ func (s rangeSet) find(key []byte) (index int, ok bool) {
 // It skips the memtables and segments that end before that seq.
 func (v *view) findChange(ctx context.Context, c *Check, size uint64) (Lookup, error) {
 	from := c.Condition.Seqs[0]
-	opts := &ScanOptions{Start: c.Key, Since: from, AsOf: size - 1, KeysOnly: true, Yield: ctx.Err, allDeletes: true}
+	opts := &ScanOptions{Start: c.Key, Since: from, AsOf: size - 1, KeysOnly: true, Yield: ctx.Err, AllDeletes: true}
 	if len(c.End) > 0 {
 		opts.End = c.End
 	}

@@ -172,7 +172,7 @@ func (b *lookupBatch) finish(ctx context.Context) (incomplete int, _ error) {
 	defer timeline.Begin(ctx, timeline.ObjectStore).End()
 	tasks, v, size := b.postponed, b.view, b.size // keeps b off the heap
 	s := b.ledger.segments
-	err := s.runTasks(len(tasks), min(len(tasks), maxOverlap), s.lookups, func(i int) error {
+	err := s.runTasks(len(tasks), min(len(tasks), MaxOverlap), s.lookups, func(i int) error {
 		err := v.findOne(ctx, &tasks[i].lookupTask, size)
 		tasks[i].isDone = err == nil
 		return err

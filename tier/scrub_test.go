@@ -16,6 +16,7 @@ import (
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/ledger/prove"
 	"github.com/scribe-ledger/scribe/tier"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -600,7 +601,7 @@ func TestReadCorruptionTriggersRepair(t *testing.T) {
 		}
 		for it.Next() {
 		}
-		_, err = n.Ledger().Prove([]byte("key-00001"), ledger.Selector{}, nil)
+		_, err = prove.New(n.Ledger()).Prove([]byte("key-00001"), ledger.Selector{}, nil)
 		return errors.Join(it.Close(), err)
 	}
 	step := func() {

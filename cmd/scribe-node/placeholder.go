@@ -14,6 +14,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/ledger/prove"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
 )
@@ -177,7 +178,7 @@ func (a *placeholder) Entries(ledger.EntriesOptions) (ledger.Iterator, error) { 
 
 func (a *placeholder) SeqAtTime(int64) (uint64, error) { return 0, a.err() }
 
-func (a *placeholder) Prove([]byte, ledger.Selector, ledger.Cover) (*ledger.Proof, error) {
+func (a *placeholder) Prove([]byte, ledger.Selector, prove.Cover) (*prove.Proof, error) {
 	return nil, a.err()
 }
 
@@ -195,23 +196,23 @@ func (a *placeholder) Consistency(_, _ uint64) (fromRoot, toRoot merkle.Hash, pr
 	return fromRoot, toRoot, nil, a.err()
 }
 
-func (a *placeholder) ProveLatest([]byte, ledger.LatestOptions, ledger.Cover) (*ledger.LatestProof, error) {
+func (a *placeholder) ProveLatest([]byte, prove.LatestOptions, prove.Cover) (*prove.LatestProof, error) {
 	return nil, a.err()
 }
 
-func (a *placeholder) ProveHistory([]byte, ledger.HistoryProofOptions, ledger.Cover) (*ledger.RangeProof, error) {
+func (a *placeholder) ProveHistory([]byte, prove.HistoryProofOptions, prove.Cover) (*prove.RangeProof, error) {
 	return nil, a.err()
 }
 
-func (a *placeholder) ProveRange(ledger.RangeProofOptions, ledger.Cover) (*ledger.RangeProof, error) {
+func (a *placeholder) ProveRange(prove.RangeProofOptions, prove.Cover) (*prove.RangeProof, error) {
 	return nil, a.err()
 }
 
-func (a *placeholder) ProveEvidence(ledger.EvidenceOptions, ledger.Cover) (*ledger.Evidence, error) {
+func (a *placeholder) ProveEvidence(prove.EvidenceOptions, prove.Cover) (*prove.Evidence, error) {
 	return nil, a.err()
 }
 
-func (a *placeholder) ProveIndex(ledger.IndexProofOptions, ledger.Cover) (*ledger.IndexProof, error) {
+func (a *placeholder) ProveIndex(prove.IndexProofOptions, prove.Cover) (*prove.IndexProof, error) {
 	return nil, a.err()
 }
 

@@ -1,4 +1,4 @@
-package ledger
+package prove
 
 import (
 	"bytes"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
 )
@@ -37,39 +38,40 @@ type Answer struct {
 
 // ProveAnswer runs a plain read under a checkpoint from cover, and proves its results. It appends
 // nothing, and reads no other entries. It returns the errors of that read, of cover and of opts.Progress.
-func (l *Ledger) ProveAnswer(opts AnswerOptions, cover Cover) (_ *Answer, err error) {
-	defer func() { l.corruption.report(err) }()
-	b := &answerProver{AnswerOptions: opts, ledger: l}
+func (pr *Prover) ProveAnswer(opts AnswerOptions, cover Cover) (_ *Answer, err error) {
+	defer pr.report(&err)
+	b := &answerProver{AnswerOptions: opts, prover: pr, ledger: pr.ledger}
 	signed, err := b.chooseState(cover)
 	if err != nil {
 		return nil, err
 	}
-	if b.view, err = l.acquire(); err != nil {
+	if b.view, err = pr.ledger.Acquire(); err != nil {
 		return nil, err
 	}
-	defer b.view.release()
+	defer b.view.Release()
 	if err := b.read(); err != nil {
-		return nil, l.segments.unlessClosed(err)
+		return nil, err
 	}
-	return &b.Answer, l.segments.unlessClosed(b.prove(&signed))
+	return &b.Answer, b.prove(&signed)
 }
 
 // An answerProver builds one Answer.
 type answerProver struct {
 	AnswerOptions
 	Answer
-	ledger  *Ledger
-	view    *view
+	prover  *Prover
+	ledger  *ledger.ReadHandle
+	view    ledger.View
 	records [][]byte // the canonical records to prove, in any order
 	size    EvidenceSize
 }
 
 // chooseState selects the checkpoint and the size of the state.
 func (b *answerProver) chooseState(cover Cover) (signed sign.Signed, err error) {
-	l, q := b.ledger, cmp.Or(b.Question, new(stateproof.Question))
-	next, asOf, need := l.NextSeq(), cmp.Or(q.AsOf, math.MaxUint64), q.AsOf
+	q := cmp.Or(b.Question, new(stateproof.Question))
+	next, asOf, need := b.ledger.NextSeq(), cmp.Or(q.AsOf, math.MaxUint64), q.AsOf
 	if q.ByTime {
-		asOf, err = l.SeqAtTime(q.Time)
+		asOf, err = b.ledger.SeqAtTime(q.Time)
 		need = asOf
 	} else if q.AsOf == 0 && b.Question != nil && !b.Lagging {
 		need, err = b.sizeWithChanges(next)
@@ -91,11 +93,11 @@ func (b *answerProver) chooseState(cover Cover) (signed sign.Signed, err error) 
 	for _, run := range b.Included {
 		need = max(need, run.End)
 	}
-	if signed, err = l.prover.checkpointOverChain(nil, min(next, max(1, need, q.AtLeast)), cover); err != nil {
+	if signed, err = b.prover.checkpointOverChain(nil, min(next, max(1, need, q.AtLeast)), cover); err != nil {
 		return signed, err
 	}
 	if q.ByTime && next <= asOf && asOf < signed.Size { // The entries that arrived meanwhile can precede the time.
-		asOf, err = l.SeqAtTime(q.Time)
+		asOf, err = b.ledger.SeqAtTime(q.Time)
 	}
 	b.Proof.Checkpoint, b.Proof.Size = signed.Note, min(asOf, signed.Size)
 	b.Statement = stateproof.Statement{Checkpoint: signed.Checkpoint, Size: b.Proof.Size, Question: b.Question}
@@ -129,14 +131,14 @@ func (b *answerProver) sizeWithChanges(next uint64) (uint64, error) {
 	case q.Kind == stateproof.AskKeys:
 		return b.sizeWithVersions(q.Keys, size, next)
 	}
-	it, err := b.ledger.Entries(EntriesOptions{From: size, End: next, Only: selectionOf(b.Scope, span), KeysOnly: true})
+	it, err := b.ledger.Entries(ledger.EntriesOptions{From: size, End: next, Only: selectionOf(b.Scope, span), KeysOnly: true})
 	if err != nil {
 		return 0, err
 	}
 	defer it.Close()
 	for n := 0; it.Next(); n++ {
 		size = it.Entry().Seq + 1
-		if b.ledger.opts.thresholds.IsReached("ledger.maxExaminedChanges", n, maxExaminedChanges) {
+		if b.ledger.Thresholds().IsReached("prove.maxExaminedChanges", n, maxExaminedChanges) {
 			return next, nil
 		}
 	}
@@ -145,16 +147,16 @@ func (b *answerProver) sizeWithChanges(next uint64) (uint64, error) {
 
 // sizeWithVersions is sizeWithChanges for keys, given the size of the published checkpoint.
 func (b *answerProver) sizeWithVersions(keys []stateproof.KeyAt, size, next uint64) (uint64, error) {
-	v, err := b.ledger.acquire()
+	v, err := b.ledger.Acquire()
 	if err != nil {
 		return 0, err
 	}
-	defer v.release()
+	defer v.Release()
 	for _, k := range keys {
 		if k.Before > 0 {
 			continue
 		}
-		if x, err := v.newestVersion([]byte(k.Key), size, next-1); err != nil {
+		if x, err := v.NewestVersion([]byte(k.Key), size, next-1); err != nil {
 			return 0, err
 		} else if x.Exists {
 			size = x.Seq + 1
@@ -177,7 +179,7 @@ func (b *answerProver) prove(signed *sign.Signed) error {
 		}
 	}
 	b.addEntries(rest)
-	return cmp.Or(b.ledger.prover.completeProof(&b.Proof, &b.Held, signed), b.report())
+	return cmp.Or(b.prover.completeProof(&b.Proof, &b.Held, signed), b.report())
 }
 
 func (b *answerProver) addEntries(records [][]byte) {
@@ -197,13 +199,13 @@ type answerPart struct {
 
 // splitBySegment divides sorted records into those of each segment, and the rest for the ledger tree.
 func (b *answerProver) splitBySegment(records [][]byte) (parts []answerPart, rest [][]byte) {
-	tables := b.view.tables
 	for len(records) > 0 && !b.InLedgerTree {
-		i := sort.Search(len(tables), func(i int) bool { return tables[i].last >= seqOfRecord(records[0]) })
-		if i == len(tables) {
+		i, isSealed := b.view.FindSegment(seqOfRecord(records[0]))
+		if !isSealed {
 			break
 		}
-		n := sort.Search(len(records), func(n int) bool { return seqOfRecord(records[n]) > tables[i].last })
+		last := b.view.SegmentInfo(i).LastSeq
+		n := sort.Search(len(records), func(n int) bool { return seqOfRecord(records[n]) > last })
 		parts = append(parts, answerPart{table: i, records: records[:n]})
 		records = records[n:]
 	}
@@ -214,36 +216,37 @@ func (b *answerProver) splitBySegment(records [][]byte) (parts []answerPart, res
 func (b *answerProver) proveColdParts(parts []answerPart) error {
 	var cold []*answerPart
 	for i := range parts {
-		if b.view.tables[parts[i].table].isCold() {
+		if b.view.IsCold(parts[i].table) {
 			cold = append(cold, &parts[i])
 		}
 	}
 	if len(cold) == 0 {
 		return nil
 	}
-	return b.ledger.segments.forEach(len(cold), len(cold) > 1, func(i int) error { return b.provePart(cold[i]) })
+	return b.ledger.ForEach(len(cold), len(cold) > 1, func(i int) error { return b.provePart(cold[i]) })
 }
 
 // provePart sets the excerpt and the proof of p. It is safe for concurrent use with different parts.
 func (b *answerProver) provePart(p *answerPart) error {
-	r, err := b.view.recordOf(p.table)
-	if err != nil || r == nil || r.seq >= b.Statement.Checkpoint.Size {
+	r, err := b.view.RecordOf(p.table)
+	if err != nil || r == nil || r.Seq >= b.Statement.Checkpoint.Size {
 		return err
 	}
-	t := b.view.gated(b.view.tables[p.table])
-	byOrdinal, err := t.mapByOrdinal(p.records)
+	t := b.view.Segment(p.table)
+	byOrdinal, err := b.mapByOrdinal(t, p.records)
 	if err != nil {
-		return t.wrapError(err)
+		return t.WrapError(err)
 	}
-	p.excerpt = &excerpt{link: &link{t, descriptorOf(t.Info()), r, nil}, records: byOrdinal}
+	tree := ledger.RecordedTree{SortedTree: t, Descriptor: t.Descriptor(), Record: r}
+	p.excerpt = &excerpt{link: &link{RecordedTree: tree}, records: byOrdinal}
 	p.proof, err = p.excerpt.provePart()
 	return err
 }
 
 // mapByOrdinal returns records of t by their ordinals. Each ordinal can take a read from the store.
-func (t *table) mapByOrdinal(records [][]byte) (map[uint64][]byte, error) {
+func (b *answerProver) mapByOrdinal(t ledger.SegmentTree, records [][]byte) (map[uint64][]byte, error) {
 	ordinals := make([]uint64, len(records))
-	err := t.owner.forEach(len(records), t.isCold(), func(i int) (err error) {
+	err := b.ledger.ForEach(len(records), t.IsCold(), func(i int) (err error) {
 		ordinals[i], err = t.Ordinal(seqOfRecord(records[i]))
 		return err
 	})
@@ -259,7 +262,7 @@ func (t *table) mapByOrdinal(records [][]byte) (map[uint64][]byte, error) {
 
 // addPart adds p to the proof. It must follow proveColdParts.
 func (b *answerProver) addPart(p *answerPart) error {
-	if !b.view.tables[p.table].isCold() {
+	if !b.view.IsCold(p.table) {
 		if err := b.provePart(p); err != nil {
 			return err
 		}

@@ -1,4 +1,4 @@
-package ledger
+package prove
 
 import (
 	"bytes"
@@ -9,6 +9,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/internal/storage/system"
+	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -16,13 +17,13 @@ import (
 
 // read collects the included entries and the results of the question.
 func (b *answerProver) read() error {
-	q, l, size := b.Question, b.ledger, b.Proof.Size
+	q, size := b.Question, b.Proof.Size
 	b.records = make([][]byte, 0, min(stateproof.CountSeqs(b.Included), stateproof.MaxLimit))
 	if err := b.readIncluded(); err != nil || q == nil {
 		return err
 	}
 	if q.Snapshot {
-		l.prover.setLastLeaf(&b.Proof)
+		b.prover.setLastLeaf(&b.Proof)
 	}
 	if b.Lagging && size > 0 {
 		b.Statement.Time = b.timeOfEntry(size - 1)
@@ -37,32 +38,38 @@ func (b *answerProver) read() error {
 	case q.Kind == stateproof.AskHistory:
 		return b.readHistory()
 	case q.Kind == stateproof.AskChanges:
-		return b.readList(l.Entries(EntriesOptions{From: q.First, End: size, Only: selectionOf(b.Scope, q.Span)}))
+		return b.readList(b.ledger.Entries(ledger.EntriesOptions{From: q.First, End: size, Only: selectionOf(b.Scope, q.Span)}))
 	}
 	return b.readRange()
 }
 
 // timeOfEntry returns the time of an entry, or an earlier time if that avoids a read of the object store.
 func (b *answerProver) timeOfEntry(seq uint64) int64 {
-	t := b.view.tableOf(seq)
-	if t != nil && seq == t.last {
-		return t.Info().LastTime
-	} else if t != nil && t.isCold() {
-		return t.Info().FirstTime
-	} else if e, err := b.view.entryAt(seq, true); err == nil && e != nil {
-		return e.Time
+	if i, isSealed := b.view.FindSegment(seq); isSealed {
+		info := b.view.SegmentInfo(i)
+		if seq == info.LastSeq {
+			return info.LastTime
+		}
+		if b.view.IsCold(i) {
+			return info.FirstTime
+		}
 	}
-	return 0
+
+	e, err := b.view.EntryAt(seq)
+	if err != nil || e == nil {
+		return 0
+	}
+	return e.Time
 }
 
 // maxIncludedAhead limits the included entries that are read from evicted segments between two
 // reports of progress.
-const maxIncludedAhead = 8 * maxOverlap
+const maxIncludedAhead = 8 * ledger.MaxOverlap
 
 // readIncluded adds the included entries in order, and overlaps the reads of evicted segments.
 func (b *answerProver) readIncluded() (err error) {
 	cold := b.listColdIncluded()
-	var ahead []*Entry // the entries of the leading seqs of cold
+	var ahead []*ledger.Entry // the entries of the leading seqs of cold
 	for seq := range b.includedSeqs {
 		isCold := len(cold) > 0 && cold[0] == seq
 		if isCold && len(ahead) == 0 {
@@ -71,12 +78,12 @@ func (b *answerProver) readIncluded() (err error) {
 				return err
 			}
 		}
-		var e *Entry
+		var e *ledger.Entry
 		if isCold {
 			e = ahead[0]
 			ahead, cold = ahead[1:], cold[1:]
 		} else {
-			e, err = b.view.entryAt(seq, true)
+			e, err = b.view.EntryAt(seq)
 		}
 		if err != nil {
 			return err
@@ -105,10 +112,10 @@ func (b *answerProver) includedSeqs(yield func(uint64) bool) {
 // listColdIncluded returns the included seqs that are in evicted segments.
 func (b *answerProver) listColdIncluded() (cold []uint64) {
 	for seq := range b.includedSeqs {
-		if seq >= b.view.active.First() {
+		if seq >= b.view.SegmentedSize() {
 			continue
 		}
-		if t := b.view.tableOf(seq); t != nil && t.isCold() {
+		if i, isSealed := b.view.FindSegment(seq); isSealed && b.view.IsCold(i) {
 			cold = append(cold, seq)
 		}
 	}
@@ -116,17 +123,17 @@ func (b *answerProver) listColdIncluded() (cold []uint64) {
 }
 
 // readAhead concurrently reads the entries of one or more leading seqs.
-func (b *answerProver) readAhead(seqs []uint64) ([]*Entry, error) {
+func (b *answerProver) readAhead(seqs []uint64) ([]*ledger.Entry, error) {
 	n := min(len(seqs), maxIncludedAhead)
 	if b.InLedgerTree {
-		n = min(n, maxOverlap) // The response can end after any entry.
-		if err := b.ledger.loadThinTiles(seqs[:n]); err != nil {
+		n = min(n, ledger.MaxOverlap) // The response can end after any entry.
+		if err := b.ledger.LoadTiles(seqs[:n]); err != nil {
 			return nil, err
 		}
 	}
-	entries := make([]*Entry, n)
-	err := b.ledger.segments.forEach(n, n > 1, func(i int) (err error) {
-		entries[i], err = b.view.entryAt(seqs[i], true)
+	entries := make([]*ledger.Entry, n)
+	err := b.ledger.ForEach(n, n > 1, func(i int) (err error) {
+		entries[i], err = b.view.EntryAt(seqs[i])
 		if err != nil || !b.IncludedValues || !b.isVisible(entries[i]) {
 			return err
 		}
@@ -137,12 +144,12 @@ func (b *answerProver) readAhead(seqs []uint64) ([]*Entry, error) {
 }
 
 // isVisible reports whether e, which may be nil, is a put or a delete that the caller can see.
-func (b *answerProver) isVisible(e *Entry) bool {
+func (b *answerProver) isVisible(e *ledger.Entry) bool {
 	return e != nil && e.Op != tlog.OpSegment && !system.IsRecord(&e.Record) && b.Scope.HasKey(e.Key)
 }
 
 // include adds an entry to the proof, if it is visible.
-func (b *answerProver) include(e *Entry) error {
+func (b *answerProver) include(e *ledger.Entry) error {
 	if !b.isVisible(e) {
 		return b.report()
 	}
@@ -158,13 +165,13 @@ func (b *answerProver) include(e *Entry) error {
 
 // includeInLedgerTree adds an entry without its value, and loads its tile into the tree's cache. A
 // tile can take a read for each leaf, and the final proof can neither yield nor end early.
-func (b *answerProver) includeInLedgerTree(e *Entry) error {
+func (b *answerProver) includeInLedgerTree(e *ledger.Entry) error {
 	n := len(b.records)
 	isNewTile := n == 0 || seqOfRecord(b.records[n-1])/merkle.TileWidth != e.Seq/merkle.TileWidth
 	if _, err := b.add(*e, false); err != nil || !isNewTile {
 		return err
 	}
-	tree := b.ledger.tree.Load()
+	tree := b.ledger.Tree()
 	if _, err := tree.MultiProof([]uint64{e.Seq}, b.Statement.Checkpoint.Size, b.ledger); err != nil {
 		return err
 	}
@@ -172,7 +179,7 @@ func (b *answerProver) includeInLedgerTree(e *Entry) error {
 }
 
 // addErasure adds the status of the subject of e, if the checkpoint covers the erasure of its value.
-func (b *answerProver) addErasure(e *Entry) error {
+func (b *answerProver) addErasure(e *ledger.Entry) error {
 	status, err := b.findErasure(e)
 	if err != nil || status == nil {
 		return err
@@ -182,12 +189,12 @@ func (b *answerProver) addErasure(e *Entry) error {
 }
 
 // findErasure returns the entry that addErasure adds, or nil. It is safe for concurrent use.
-func (b *answerProver) findErasure(e *Entry) (*Entry, error) {
+func (b *answerProver) findErasure(e *ledger.Entry) (*ledger.Entry, error) {
 	envelope, isEncrypted := erasure.ParseEnvelope(e.ContentType)
 	if !isEncrypted || !b.Values {
 		return nil, nil
 	}
-	found, err := b.view.getWith(erasure.StatusKey(envelope.Key.Subject), b.Statement.Checkpoint.Size-1, sstable.GetOptions{LeaveLarge: true})
+	found, err := b.view.Get(erasure.StatusKey(envelope.Key.Subject), b.Statement.Checkpoint.Size-1, false)
 	if err != nil || found == nil || !system.IsRecord(&found.Record) {
 		return nil, err
 	}
@@ -203,10 +210,10 @@ func (b *answerProver) readKeys() error {
 	n := len(b.Question.Keys)
 	b.records, b.Statement.Leaves = slices.Grow(b.records, n), make([]merkle.Hash, 0, n)
 	for keys := range slices.Chunk(b.Question.Keys, stateproof.MaxKeys) {
-		found := make([]*Entry, len(keys))
+		found := make([]*ledger.Entry, len(keys))
 		lookUp := func(i int, avoidsStore bool) (err error) {
 			if size := min(b.Proof.Size, cmp.Or(keys[i].Before, b.Proof.Size)); size > 0 {
-				found[i], err = b.view.getWith([]byte(keys[i].Key), size-1, sstable.GetOptions{LeaveLarge: true, CachedOnly: avoidsStore})
+				found[i], err = b.view.Get([]byte(keys[i].Key), size-1, avoidsStore)
 			}
 			return err
 		}
@@ -218,7 +225,7 @@ func (b *answerProver) readKeys() error {
 				return err
 			}
 		}
-		if err := b.ledger.segments.forEach(len(cold), len(cold) > 1, func(i int) error { return lookUp(cold[i], false) }); err != nil {
+		if err := b.ledger.ForEach(len(cold), len(cold) > 1, func(i int) error { return lookUp(cold[i], false) }); err != nil {
 			return err
 		}
 		for _, e := range found {
@@ -233,13 +240,8 @@ func (b *answerProver) readKeys() error {
 }
 
 func (b *answerProver) readHistory() error {
-	it, err := b.ledger.openHistory(b.Question.Key, b.Proof.Size, true)
-	if err != nil {
-		return err
-	}
-	it.skipsLeaves = true
-	it.wanted = b.Question.Limit + 1 // One more version shows whether the page is the last.
-	return b.readList(it, nil)
+	wanted := b.Question.Limit + 1 // One more version shows whether the page is the last.
+	return b.readList(b.ledger.History(b.Question.Key, b.Proof.Size, wanted))
 }
 
 func (b *answerProver) readRange() error {
@@ -249,8 +251,8 @@ func (b *answerProver) readRange() error {
 		slices.Reverse(spans)
 	}
 	for _, span := range spans {
-		opts := ScanOptions{Reverse: q.Reverse, AsOf: b.Proof.Size - 1, Yield: b.report, allDeletes: q.Superseded}
-		opts.Start, opts.End = b.ledger.withoutIndexes(span.Start, span.End)
+		opts := ledger.ScanOptions{Reverse: q.Reverse, AsOf: b.Proof.Size - 1, Yield: b.report, AllDeletes: q.Superseded}
+		opts.Start, opts.End = b.prover.withoutIndexes(span.Start, span.End)
 		if err := b.readList(b.ledger.Scan(opts)); err != nil || b.Statement.More {
 			return err
 		}
@@ -259,7 +261,7 @@ func (b *answerProver) readRange() error {
 }
 
 // readList adds the entries of an iterator to the results, until the page is full.
-func (b *answerProver) readList(it Iterator, err error) error {
+func (b *answerProver) readList(it ledger.Iterator, err error) error {
 	if err != nil {
 		return err
 	}
@@ -272,7 +274,7 @@ func (b *answerProver) readList(it Iterator, err error) error {
 		}
 		n := uint64(len(s.Results))
 		held := b.size.LeafBytes + b.size.ValueBytes
-		isFull := held >= b.Bytes || b.ledger.opts.thresholds.IsReached("ledger.maxProofValueBytes", held, maxProofValueBytes)
+		isFull := held >= b.Bytes || b.ledger.Thresholds().IsReached("prove.maxProofValueBytes", held, maxProofValueBytes)
 		s.More = n == b.Question.Limit || (n > 0 && isFull)
 		if s.More {
 			break
@@ -296,7 +298,7 @@ func (b *answerProver) readQuery() error {
 		return err
 	}
 	found := &extractResult{values: b.Question.Values, progress: b.Progress}
-	page, err := b.ledger.readAnswer(&opts, found)
+	page, err := b.prover.readAnswer(&opts, found)
 	if !bytes.Equal(page.Start, opts.Query.Span.Start) {
 		s.Cursor = page.Start
 	} else if !bytes.Equal(page.End, opts.Query.Span.End) {
@@ -311,7 +313,7 @@ func (b *answerProver) readQuery() error {
 }
 
 // addResult is like add for the next result.
-func (b *answerProver) addResult(e Entry) error {
+func (b *answerProver) addResult(e ledger.Entry) error {
 	record, err := b.add(e, b.Question.Values)
 	leaf := e.Leaf // A lookup in a memtable has it.
 	if b.Question.Kind != stateproof.AskKeys {
@@ -326,10 +328,10 @@ func (b *answerProver) addResult(e Entry) error {
 }
 
 // add adds an entry to the proof, and returns its record. With withValue, it retains the memory of e.
-func (b *answerProver) add(e Entry, withValue bool) ([]byte, error) {
-	record, err := encodeRecord(e)
+func (b *answerProver) add(e ledger.Entry, withValue bool) ([]byte, error) {
+	record, err := ledger.EncodeRecord(e)
 	if withValue && b.Values {
-		b.ledger.addPut(&b.Proof, &e, &b.size)
+		b.prover.addPut(&b.Proof, &e, &b.size)
 	}
 	b.records, b.size.LeafBytes = append(b.records, record), b.size.LeafBytes+len(record)
 	if err != nil {

@@ -1,19 +1,15 @@
-package ledger
+package prove
 
 import (
-	"fmt"
-	"sync/atomic"
-
+	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/merkle"
-	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
-	"github.com/scribe-ledger/scribe/vfs"
 )
 
 // A Proof holds everything needed to verify one entry against a trusted root.
 type Proof struct {
-	Entry  *Entry // Value may be nil
-	Record []byte // canonical record
+	Entry  *ledger.Entry // Value may be nil
+	Record []byte        // canonical record
 	Leaf   merkle.Hash
 	// The inclusion proof in the ledger tree of the first TreeSize entries.
 	TreeSize   uint64
@@ -33,28 +29,24 @@ type SegmentProof struct {
 	Inclusion []merkle.Hash
 }
 
-// A Cover returns the checkpoint under which to prove entry seq. Its size must exceed seq. The zero
-// value selects an unsigned checkpoint of everything applied so far.
-type Cover func(seq uint64) (sign.Signed, error)
-
 // Prove proves the version of key that sel selects, which may be a tombstone. It proves the entry
 // in the tree of a checkpoint. If the entry is sealed, it also proves the entry in its segment's
-// tree. A nil cover selects an unsigned checkpoint. Prove returns a *NotFoundError if the key was
-// never written, ErrVersionNotFound if BySeq does not name a version of the key, and any error from
+// tree. A nil cover selects an unsigned checkpoint. Prove returns a *ledger.NotFoundError if the key was
+// never written, ledger.ErrVersionNotFound if BySeq does not name a version of the key, and any error from
 // cover.
 //
 // Prove rebuilds the record from storage and rehashes a small value, so it returns a
 // *vfs.CorruptError for an entry that no longer matches its leaf, even if the checksums are valid.
 // It does not read a large value. That value's hash is stored separately, and a reader of the value
 // can compare it.
-func (l *Ledger) Prove(key []byte, sel Selector, cover Cover) (_ *Proof, err error) {
-	defer func() { l.corruption.report(err) }()
-	e, err := l.findVersion(key, sel, true)
+func (pr *Prover) Prove(key []byte, sel ledger.Selector, cover Cover) (_ *Proof, err error) {
+	defer pr.report(&err)
+	e, err := pr.ledger.FindVersion(key, sel)
 	if err != nil {
 		return nil, err
 	}
 	if e == nil {
-		return nil, &NotFoundError{}
+		return nil, &ledger.NotFoundError{}
 	}
 	own := *e
 	own.Sum()
@@ -63,39 +55,38 @@ func (l *Ledger) Prove(key []byte, sel Selector, cover Cover) (_ *Proof, err err
 		return nil, err
 	}
 	p.Leaf = merkle.LeafHash(p.Record)
-	if err := l.prover.proveSegment(p); err != nil {
+	if err := pr.proveSegment(p); err != nil {
 		return nil, err
 	}
-	if err := l.prover.proveLedger(p, cover); err != nil {
+	if err := pr.proveLedger(p, cover); err != nil {
 		return nil, err
 	}
 	return p, nil
 }
 
-func (pr *prover) proveSegment(p *Proof) error {
-	v, err := pr.ledger.acquire()
+func (pr *Prover) proveSegment(p *Proof) error {
+	v, err := pr.ledger.Acquire()
 	if err != nil {
 		return err
 	}
-	defer v.release()
+	defer v.Release()
 	seq := p.Entry.Seq
-	t := v.tableOf(seq)
-	if t == nil {
+	i, isSealed := v.FindSegment(seq)
+	if !isSealed {
 		return nil
 	}
+
+	t := v.Segment(i)
 	ordinal, err := t.Ordinal(seq)
 	if err != nil {
 		return err
 	}
-	if p.Entry.Leaf, err = t.Leaf(ordinal); err != nil {
+	if err := t.CheckLeaf(ordinal, seq, p.Leaf); err != nil {
 		return err
 	}
-	if p.Entry.Leaf != p.Leaf {
-		return &vfs.CorruptError{File: pr.segments.dir.segmentFile(t.Info().ID), Reason: fmt.Sprintf(
-			"entry %d hashes to leaf %v, but its segment stores %v; restore the segment from a peer or a backup",
-			seq, p.Leaf, p.Entry.Leaf)}
-	}
-	info := t.Info()
+	p.Entry.Leaf = p.Leaf
+
+	info := v.SegmentInfo(i)
 	path, err := t.Inclusion(ordinal)
 	if err != nil {
 		return err
@@ -104,104 +95,12 @@ func (pr *prover) proveSegment(p *Proof) error {
 	return nil
 }
 
-func (pr *prover) proveLedger(p *Proof, cover Cover) error {
+func (pr *Prover) proveLedger(p *Proof, cover Cover) error {
 	c, err := pr.checkpointOver(p.Entry.Seq, cover)
 	if err != nil {
 		return err
 	}
 	p.TreeSize, p.Root, p.Checkpoint = c.Size, c.Root, c.Note
-	p.Inclusion, err = pr.tree.Load().Inclusion(p.Entry.Seq, c.Size, pr.ledger)
+	p.Inclusion, err = pr.ledger.Tree().Inclusion(p.Entry.Seq, c.Size, pr.ledger)
 	return err
-}
-
-// Inclusion proves entry seq in the tree of the first size entries. It returns merkle.ErrRange
-// unless seq < size <= NextSeq, and tlog.ErrTreeMismatch if stored leaves do not match the tree.
-func (l *Ledger) Inclusion(seq, size uint64) ([]merkle.Hash, error) {
-	proof, err := l.tree.Load().Inclusion(seq, size, l)
-	l.corruption.report(err)
-	return proof, err
-}
-
-// A prover builds the parts that all kinds of proof share. It only reads, and is safe for
-// concurrent use.
-type prover struct {
-	ledger   provenLedger
-	tree     *atomic.Pointer[tlog.Tree]
-	segments *segments
-}
-
-// provenLedger is the part of a Ledger that a prover reads.
-type provenLedger interface {
-	loadThinTiles(seqs []uint64) error
-	NextSeq() uint64
-	Origin() string
-	Signing() *sign.State
-	ReadLeaves(first uint64, dst []merkle.Hash) error
-	acquire() (*view, error)
-}
-
-// checkpointOver returns the checkpoint that cover selects for seq. If cover is nil or returns the
-// zero checkpoint, it returns an unsigned checkpoint of the current tree.
-func (pr *prover) checkpointOver(seq uint64, cover Cover) (c sign.Signed, err error) {
-	if cover != nil {
-		if c, err = cover(seq); err != nil || c.Note != "" {
-			return c, err
-		}
-	}
-	c.Checkpoint = tlog.Checkpoint{Origin: pr.ledger.Origin(), Size: pr.ledger.NextSeq()}
-	if c.Root, err = pr.tree.Load().RootAt(c.Size, pr.ledger); err != nil {
-		return c, err
-	}
-	c.Note, err = c.Text()
-	return c, err
-}
-
-// proveRecords proves the inclusion of the links' records in the ledger tree, newest link first,
-// under a checkpoint that covers them all.
-func (pr *prover) proveRecords(c chain, cover Cover) ([]SegmentInclusion, sign.Signed, error) {
-	signed, err := pr.checkpointOverChain(c, 0, cover)
-	if err != nil {
-		return nil, signed, err
-	}
-	inclusions, err := pr.includeRecords(c, &signed)
-	return inclusions, signed, err
-}
-
-// checkpointOverChain returns a checkpoint that covers the links' records and the first size
-// entries.
-func (pr *prover) checkpointOverChain(c chain, size uint64, cover Cover) (sign.Signed, error) {
-	size = max(size, c.sizeWithRecords(true))
-	if s := pr.ledger.Signing(); size == 0 && s != nil && s.Shown.Note != "" {
-		return s.Shown, nil
-	}
-	if pr.ledger.NextSeq() == 0 {
-		cover = nil // the ledger is empty
-	}
-	return pr.checkpointOver(max(size, 1)-1, cover)
-}
-
-// includeRecords proves the inclusion of the links' records under a checkpoint, newest link first.
-func (pr *prover) includeRecords(c chain, signed *sign.Signed) ([]SegmentInclusion, error) {
-	out := make([]SegmentInclusion, len(c))
-	for i := range out {
-		r := c[len(c)-1-i].record
-		path, err := pr.includeLeaf(r.leaf, r.seq, signed)
-		if err != nil {
-			return nil, err
-		}
-		out[i] = SegmentInclusion{Seq: r.seq, Record: r.record, Descriptor: r.descriptor, Inclusion: path}
-	}
-	return out, nil
-}
-
-// includeLeaf proves the inclusion of entry seq under a checkpoint, and verifies the proof.
-func (pr *prover) includeLeaf(leaf merkle.Hash, seq uint64, signed *sign.Signed) ([]merkle.Hash, error) {
-	path, err := pr.tree.Load().Inclusion(seq, signed.Size, pr.ledger)
-	if err != nil {
-		return nil, err
-	}
-	if err := merkle.VerifyInclusion(leaf, seq, signed.Size, path, signed.Root); err != nil {
-		return nil, &vfs.CorruptError{File: pr.segments.dir.segmentDir(), Reason: fmt.Sprintf("ledger tree at entry %d: %v", seq, err)}
-	}
-	return path, nil
 }

@@ -1,4 +1,4 @@
-package ledger
+package prove
 
 import (
 	"bytes"
@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -39,7 +40,7 @@ type EvidenceSize struct {
 type Evidence struct {
 	// Versions is the result: in seq order with History, and otherwise in key order. Value is nil
 	// unless Values is set, and may be nil for a large value.
-	Versions      []Entry
+	Versions      []ledger.Entry
 	Checkpoint    sign.Signed
 	AsOf          uint64
 	Before, After *Bound         // Before is nil if the segments start at seq 0
@@ -52,26 +53,26 @@ type Evidence struct {
 
 // ProveEvidence proves the versions that opts selects. It returns the errors of ProveLatest and of
 // opts.Progress, and an *UnboundedError if the ledger must record a tree first.
-func (l *Ledger) ProveEvidence(opts EvidenceOptions, cover Cover) (_ *Evidence, err error) {
-	defer func() { l.corruption.report(err) }()
-	v, c, err := l.acquireChain()
+func (pr *Prover) ProveEvidence(opts EvidenceOptions, cover Cover) (_ *Evidence, err error) {
+	defer pr.report(&err)
+	v, c, err := pr.acquireChain()
 	if err != nil {
 		return nil, err
 	}
-	defer v.release()
-	p, err := v.locatePeriod(c, opts.From, opts.To, l.NextSeq())
+	defer v.Release()
+	p, err := locatePeriod(v, c, opts.From, opts.To, pr.ledger.NextSeq())
 	if err != nil {
-		return nil, l.segments.unlessClosed(err)
+		return nil, err
 	}
-	opts.Start, opts.End = l.withoutIndexes(opts.Start, opts.End)
+	opts.Start, opts.End = pr.withoutIndexes(opts.Start, opts.End)
 	e := &Evidence{AsOf: p.asOf, Before: p.before, After: p.after}
-	if err := l.segments.collectEvidence(e, &p, opts); err != nil {
-		return nil, l.segments.unlessClosed(err)
-	}
-	if e.Checkpoint, err = l.prover.checkpointOverChain(p.links, max(p.asOf, p.after.Seq+1), cover); err != nil {
+	if err := pr.collectEvidence(e, &p, opts); err != nil {
 		return nil, err
 	}
-	inclusions, err := l.prover.includeRecords(p.links, &e.Checkpoint)
+	if e.Checkpoint, err = pr.checkpointOverChain(p.links, max(p.asOf, p.after.Seq+1), cover); err != nil {
+		return nil, err
+	}
+	inclusions, err := pr.includeRecords(p.links, &e.Checkpoint)
 	if err != nil {
 		return nil, err
 	}
@@ -80,19 +81,19 @@ func (l *Ledger) ProveEvidence(opts EvidenceOptions, cover Cover) (_ *Evidence, 
 	}
 	for _, b := range []*Bound{e.Before, e.After} {
 		if b != nil && err == nil {
-			b.Inclusion, err = l.prover.includeLeaf(merkle.LeafHash(b.Record), b.Seq, &e.Checkpoint)
+			b.Inclusion, err = pr.includeLeaf(merkle.LeafHash(b.Record), b.Seq, &e.Checkpoint)
 		}
 	}
 	return e, err
 }
 
 // collectEvidence sets the versions of e, and its segments except for their inclusion proofs.
-func (s *segments) collectEvidence(e *Evidence, p *period, opts EvidenceOptions) error {
+func (pr *Prover) collectEvidence(e *Evidence, p *period, opts EvidenceOptions) error {
 	c := p.links
 	runs := make([]*run, len(c))
-	if err := s.forEach(len(c), c.hasCold(), func(i int) (err error) {
+	if err := pr.ledger.ForEach(len(c), c.hasCold(), func(i int) (err error) {
 		runs[i], err = beginRun(&c[i], opts.Start, math.MaxUint64)
-		return c[i].wrapError(err)
+		return c[i].WrapError(err)
 	}); err != nil {
 		return err
 	}
@@ -103,11 +104,11 @@ func (s *segments) collectEvidence(e *Evidence, p *period, opts EvidenceOptions)
 		}
 		part, err := r.prove(true)
 		if err != nil {
-			return r.t.wrapError(err)
+			return r.t.WrapError(err)
 		}
 		e.Segments = append(e.Segments, part)
 	}
-	slices.SortFunc(sel.versions, func(a, b Entry) int {
+	slices.SortFunc(sel.versions, func(a, b ledger.Entry) int {
 		if opts.History {
 			return cmp.Compare(a.Seq, b.Seq)
 		}
@@ -121,7 +122,7 @@ func (s *segments) collectEvidence(e *Evidence, p *period, opts EvidenceOptions)
 type selection struct {
 	EvidenceOptions
 	period   *period
-	versions []Entry
+	versions []ledger.Entry
 	decided  map[string]bool // without History: keys whose newest version in the period was found
 	size     EvidenceSize    // Leaves and LeafBytes exclude the current run
 	steps    int
@@ -137,7 +138,7 @@ func (s *selection) appendRange(r *run) error {
 		}
 	}
 	if err := r.appendHead(); err != nil {
-		return r.t.wrapError(err)
+		return r.t.WrapError(err)
 	}
 	s.size = s.sizeWith(r)
 	return s.report(s.size)
@@ -148,13 +149,13 @@ func (s *selection) appendRange(r *run) error {
 // outside the result.
 func (s *selection) appendKey(r *run, key []byte) error {
 	if err := r.skipVersions(key, s.period.end, false); err != nil {
-		return r.t.wrapError(err)
+		return r.t.WrapError(err)
 	}
 	superseded := false
 	for !superseded && r.isAt(key) && r.head.Seq >= s.period.first {
 		s.add(r.head)
 		if err := r.appendHead(); err != nil {
-			return r.t.wrapError(err)
+			return r.t.WrapError(err)
 		}
 		superseded = !s.History
 		if !superseded {
@@ -164,13 +165,13 @@ func (s *selection) appendKey(r *run, key []byte) error {
 		}
 	}
 	if err := r.skipVersions(key, 0, superseded); err != nil {
-		return r.t.wrapError(err)
+		return r.t.WrapError(err)
 	}
 	return s.step(r)
 }
 
 // add copies a version in the period into the result, if it belongs there.
-func (s *selection) add(version *Entry) {
+func (s *selection) add(version *ledger.Entry) {
 	if !s.History {
 		if s.decided[string(version.Key)] {
 			return
@@ -185,7 +186,7 @@ func (s *selection) add(version *Entry) {
 
 // addVersion counts a version of the result, and returns a copy of the version. The copy includes
 // the value only if values are requested and the value is small.
-func (s *EvidenceSize) addVersion(version *Entry, values bool) Entry {
+func (s *EvidenceSize) addVersion(version *ledger.Entry, values bool) ledger.Entry {
 	e := *version
 	e.Sum()
 	e.Key, e.Value = bytes.Clone(e.Key), nil

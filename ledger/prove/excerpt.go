@@ -1,4 +1,4 @@
-package ledger
+package prove
 
 import (
 	"bytes"
@@ -8,6 +8,7 @@ import (
 	"math/bits"
 	"slices"
 
+	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
@@ -15,7 +16,7 @@ import (
 // and share one multi-proof. Its errors name the link.
 type excerpt struct {
 	*link
-	it      entryScan         // nil before the first read
+	it      ledger.EntryScan  // nil before the first read
 	records map[uint64][]byte // canonical records by ordinal
 	size    *EvidenceSize     // counts the leaves
 
@@ -31,26 +32,26 @@ func newExcerpt(t *link, size *EvidenceSize) *excerpt {
 // this version would have. It is safe for concurrent use.
 func (t *link) search(key []byte, maxSeq uint64) (uint64, error) {
 	_, ordinal, _, err := t.Find(key, maxSeq)
-	return ordinal, t.wrapError(err)
+	return ordinal, t.WrapError(err)
 }
 
 // read returns the entry at an ordinal. The entry is valid until the next read; its key stays valid.
-func (x *excerpt) read(ordinal uint64) (*Entry, error) {
+func (x *excerpt) read(ordinal uint64) (*ledger.Entry, error) {
 	if x.it == nil {
-		x.it, x.records = x.scan(), make(map[uint64][]byte)
+		x.it, x.records = x.Scan(), make(map[uint64][]byte)
 	}
 	x.it.SkipTo(ordinal)
 	if x.it.Next() {
 		return x.it.Entry(), nil
 	}
 	if err := x.it.Err(); err != nil {
-		return nil, x.wrapError(err)
+		return nil, x.WrapError(err)
 	}
-	return nil, x.corruptError(fmt.Sprintf("there is no entry at ordinal %d", ordinal))
+	return nil, x.CorruptError(fmt.Sprintf("there is no entry at ordinal %d", ordinal))
 }
 
 // show is like read, but also adds the entry to the excerpt.
-func (x *excerpt) show(ordinal uint64) (*Entry, error) {
+func (x *excerpt) show(ordinal uint64) (*ledger.Entry, error) {
 	e, err := x.read(ordinal)
 	if err != nil || x.records[ordinal] != nil {
 		return e, err
@@ -67,7 +68,7 @@ func (x *excerpt) show(ordinal uint64) (*Entry, error) {
 
 // showAround shows the entries at ordinal-1 and ordinal, if they exist. It returns the entry at the
 // ordinal, or nil.
-func (x *excerpt) showAround(ordinal uint64) (*Entry, error) {
+func (x *excerpt) showAround(ordinal uint64) (*ledger.Entry, error) {
 	if ordinal > 0 {
 		if _, err := x.show(ordinal - 1); err != nil {
 			return nil, err
@@ -82,11 +83,11 @@ func (x *excerpt) showAround(ordinal uint64) (*Entry, error) {
 // showPositions shows the newest version of each key with seq <= maxSeq, or its absence. The keys must
 // be sorted and distinct. It calls found with each version, and step after each search. It returns the
 // keys that the link does not have, in the memory of the slice keys.
-func (x *excerpt) showPositions(s *segments, keys [][]byte, maxSeq uint64, found func(Entry) error, step func() error) ([][]byte, error) {
+func (x *excerpt) showPositions(h *ledger.ReadHandle, keys [][]byte, maxSeq uint64, found func(ledger.Entry) error, step func() error) ([][]byte, error) {
 	absent := keys[:0]
 	for searches := 0; len(keys) > 0; searches++ {
 		if searches == 1 { // often one search places all keys
-			if err := x.prefetch(s, len(keys), func(i int) ([]byte, uint64) { return keys[i], maxSeq }); err != nil {
+			if err := x.prefetch(h, len(keys), func(i int) ([]byte, uint64) { return keys[i], maxSeq }); err != nil {
 				return nil, err
 			}
 		}
@@ -115,17 +116,17 @@ func (x *excerpt) showPositions(s *segments, keys [][]byte, maxSeq uint64, found
 
 // prefetch concurrently loads into the cache the parts of a link that are needed to prove n
 // versions: their blocks, and the inner nodes of their tiles.
-func (x *excerpt) prefetch(s *segments, n int, version func(i int) (key []byte, maxSeq uint64)) error {
-	_, isSegment := x.sortedTree.(*table)
-	if !isSegment || s.opts.thresholds.IsExceeded("ledger.maxPrefetch", n, maxPrefetch) || (n < 2*minShare && !x.isCold()) {
+func (x *excerpt) prefetch(h *ledger.ReadHandle, n int, version func(i int) (key []byte, maxSeq uint64)) error {
+	_, isSegment := x.SortedTree.(ledger.SegmentTree)
+	if !isSegment || h.Thresholds().IsExceeded("prove.maxPrefetch", n, maxPrefetch) || (n < 2*ledger.MinShare && !x.IsCold()) {
 		return nil
 	}
-	return s.forShares(n, x.isCold(), func(from, to int) error {
+	return h.ForShares(n, x.IsCold(), func(from, to int) error {
 		for i, lastTile := from, x.Entries; i < to; i++ {
 			ordinal, err := x.search(version(i))
 			if tile := ordinal / merkle.TileWidth; err == nil && ordinal < x.Entries && tile != lastTile {
 				_, err = x.Inclusion(ordinal)
-				lastTile, err = tile, x.wrapError(err)
+				lastTile, err = tile, x.WrapError(err)
 			}
 			if err != nil {
 				return err
@@ -146,5 +147,5 @@ func (x *excerpt) prove() (RunOfSegment, error) {
 		r.records[i] = x.records[ordinal]
 	}
 	part, err := r.prove(true)
-	return part, x.wrapError(err)
+	return part, x.WrapError(err)
 }

@@ -1,4 +1,4 @@
-package ledger
+package prove
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/threshold"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -23,11 +24,11 @@ type ExtractRecorder func(ctx context.Context, x *stateproof.Extract, pads int) 
 // A storedExtract is an extract with its record.
 type storedExtract struct {
 	*stateproof.Extract
-	record *segmentRecord
+	record *ledger.TreeRecord
 }
 
 // recordExtract records x, and returns it as the ledger has it.
-func (l *Ledger) recordExtract(ctx context.Context, x *stateproof.Extract, pads int, record ExtractRecorder) (*storedExtract, error) {
+func (pr *Prover) recordExtract(ctx context.Context, x *stateproof.Extract, pads int, record ExtractRecorder) (*storedExtract, error) {
 	if len(x.Key()) > tlog.MaxKeyBytes {
 		return nil, fmt.Errorf("%w: its prefixes and bounds have more than about 2,900 bytes together", ErrNoExtract)
 	}
@@ -35,8 +36,8 @@ func (l *Ledger) recordExtract(ctx context.Context, x *stateproof.Extract, pads 
 	if err != nil {
 		return nil, err
 	}
-	l.metrics.extracts.Inc()
-	stored, err := l.extractAt(seq)
+	pr.ledger.CountExtract()
+	stored, err := pr.extractAt(seq)
 	if err != nil {
 		return stored, err
 	}
@@ -48,23 +49,23 @@ func (l *Ledger) recordExtract(ctx context.Context, x *stateproof.Extract, pads 
 
 // recordSelection records x as the extract of exactly these canonical records, in their order. It
 // returns an earlier record of the same statement instead, if that is at or after minSeq.
-func (l *Ledger) recordSelection(ctx context.Context, x *stateproof.Extract, records [][]byte, pads int, minSeq uint64, record ExtractRecorder) (*storedExtract, error) {
+func (pr *Prover) recordSelection(ctx context.Context, x *stateproof.Extract, records [][]byte, pads int, minSeq uint64, record ExtractRecorder) (*storedExtract, error) {
 	var tree tlog.Frontier
 	for _, r := range records {
 		tree.Append(merkle.LeafHash(r))
 	}
 	x.Count, x.Root = tree.Size(), tree.Root()
 	id := statementOf(*x, pads)
-	if seq, ok := l.recorded.find(id); ok && seq >= minSeq {
-		if stored, err := l.extractAt(seq); err == nil && statementOf(*stored.Extract, pads) == id {
+	if seq, ok := pr.statements.find(id); ok && seq >= minSeq {
+		if stored, err := pr.extractAt(seq); err == nil && statementOf(*stored.Extract, pads) == id {
 			return stored, nil
 		}
 	}
-	stored, err := l.recordExtract(ctx, x, pads, record)
+	stored, err := pr.recordExtract(ctx, x, pads, record)
 	if err != nil {
 		return stored, err
 	}
-	l.recorded.add(id, stored.record.seq, l.opts.thresholds)
+	pr.statements.add(id, stored.record.Seq, pr.ledger.Thresholds())
 	return stored, nil
 }
 
@@ -92,16 +93,16 @@ func (r *recentStatements) find(id merkle.Hash) (uint64, bool) {
 func (r *recentStatements) add(id merkle.Hash, seq uint64, thresholds *threshold.Set) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.seqs == nil || thresholds.IsReached("ledger.maxRecentStatements", len(r.seqs), maxRecentStatements) {
+	if r.seqs == nil || thresholds.IsReached("prove.maxRecentStatements", len(r.seqs), maxRecentStatements) {
 		r.seqs = make(map[merkle.Hash]uint64)
 	}
 	r.seqs[id] = seq
 }
 
 // extractAt returns the extract that entry seq records. The result is never nil.
-func (l *Ledger) extractAt(seq uint64) (*storedExtract, error) {
-	x := &storedExtract{record: &segmentRecord{seq: seq}}
-	e, err := l.peekEntry(seq)
+func (pr *Prover) extractAt(seq uint64) (*storedExtract, error) {
+	x := &storedExtract{record: &ledger.TreeRecord{Seq: seq}}
+	e, err := pr.peekEntry(seq)
 	if err != nil {
 		return x, err
 	}
@@ -109,20 +110,20 @@ func (l *Ledger) extractAt(seq uint64) (*storedExtract, error) {
 	if x.Extract == nil {
 		return x, fmt.Errorf("%w: entry %d records none", ErrNoExtract, seq)
 	}
-	x.record.record, err = encodeRecord(*e)
+	x.record.Canonical, err = ledger.EncodeRecord(*e)
 	return x, err
 }
 
 // peekEntry returns an entry that an extract needs, possibly without its value.
-func (l *Ledger) peekEntry(seq uint64) (e *Entry, _ error) {
-	size := l.NextSeq()
-	v, err := l.acquire()
+func (pr *Prover) peekEntry(seq uint64) (e *ledger.Entry, _ error) {
+	size := pr.ledger.NextSeq()
+	v, err := pr.ledger.Acquire()
 	if err != nil {
 		return nil, err
 	}
-	defer v.release()
+	defer v.Release()
 	if seq < size {
-		e, err = v.entryAt(seq, true)
+		e, err = v.EntryAt(seq)
 	}
 	if err != nil {
 		return e, err
@@ -134,10 +135,10 @@ func (l *Ledger) peekEntry(seq uint64) (e *Entry, _ error) {
 }
 
 // selectionOf returns the keys of span that are in scope.
-func selectionOf(scope stateproof.Scope, span stateproof.Span) *Selection {
-	only := new(Selection)
+func selectionOf(scope stateproof.Scope, span stateproof.Span) *ledger.Selection {
+	only := new(ledger.Selection)
 	for _, part := range scope.Spans(span) {
-		only.Spans = append(only.Spans, KeySpan(part))
+		only.Spans = append(only.Spans, ledger.KeySpan(part))
 	}
 	return only
 }

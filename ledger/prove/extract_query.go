@@ -1,4 +1,4 @@
-package ledger
+package prove
 
 import (
 	"cmp"
@@ -7,12 +7,13 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/ledger"
 )
 
 // QueryExtractOptions specifies the extract of an index query.
 type QueryExtractOptions struct {
 	// Query reads the requested rows. Its AsOf must be below its Size, and it must see only the keys of Scope.
-	Query IndexQuery
+	Query ledger.IndexQuery
 	Scope stateproof.Scope
 	Terms index.Query
 	// Uncovered is the number of documents that the query does not cover, or a lower bound unless IsExact is set.
@@ -30,24 +31,24 @@ type QueryExtractOptions struct {
 // ExtractAnswer records the answer to a query as an extract, and returns its evidence. It returns the
 // errors of QueryIndex, opts.Progress and record, and ErrNoExtract. The query must read all its rows,
 // forward and without a limit.
-func (l *Ledger) ExtractAnswer(ctx context.Context, opts QueryExtractOptions, record ExtractRecorder, cover Cover) (*Evidence, error) {
-	x, s, err := l.selectAnswer(&opts)
+func (pr *Prover) ExtractAnswer(ctx context.Context, opts QueryExtractOptions, record ExtractRecorder, cover Cover) (*Evidence, error) {
+	x, s, err := pr.selectAnswer(&opts)
 	if err != nil {
 		return nil, err
 	}
-	return l.recordEvidence(ctx, x, s, record, cover)
+	return pr.recordEvidence(ctx, x, s, record, cover)
 }
 
 // selectAnswer returns the results of a query, and their extract without its tree.
-func (l *Ledger) selectAnswer(opts *QueryExtractOptions) (*stateproof.Extract, *extractResult, error) {
+func (pr *Prover) selectAnswer(opts *QueryExtractOptions) (*stateproof.Extract, *extractResult, error) {
 	q := &opts.Query
 	// An earlier record of the same answer would not show that the definition is still current.
 	s := &extractResult{values: opts.Values, progress: opts.Progress, minSeq: q.Size}
-	_, err := l.readAnswer(opts, s)
+	_, err := pr.readAnswer(opts, s)
 	if err := cmp.Or(err, s.report()); err != nil {
 		return nil, nil, err
 	}
-	cutoff, err := l.peekEntry(min(q.AsOf+1, q.Size-1))
+	cutoff, err := pr.peekEntry(min(q.AsOf+1, q.Size-1))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -59,8 +60,8 @@ func (l *Ledger) selectAnswer(opts *QueryExtractOptions) (*stateproof.Extract, *
 }
 
 // readAnswer adds one page of results to s, and returns its bounds. They depend only on visible rows.
-func (l *Ledger) readAnswer(opts *QueryExtractOptions, s *extractResult) (page index.Span, _ error) {
-	it, err := l.QueryIndex(opts.Query)
+func (pr *Prover) readAnswer(opts *QueryExtractOptions, s *extractResult) (page index.Span, _ error) {
+	it, err := pr.ledger.QueryIndex(opts.Query)
 	if err != nil {
 		return page, err
 	}

@@ -1,4 +1,4 @@
-package ledger
+package prove
 
 import (
 	"errors"
@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sstable"
 )
@@ -25,9 +26,9 @@ func withFilters(prove func(usesFilters bool) (*StateProof, error)) (*StateProof
 }
 
 // attachFilters sets the filters of the links. c must be a prefix of the chain of v.
-func (c chain) attachFilters(v *view) {
-	for i := range min(len(c), len(v.tables)) {
-		c[i].filter = v.filterOf(i)
+func (c chain) attachFilters(v ledger.View) {
+	for i := range min(len(c), v.SegmentCount()) {
+		c[i].filter = v.FilterOf(i)
 	}
 }
 
@@ -35,9 +36,9 @@ func (c chain) attachFilters(v *view) {
 // and with hasFilters those of their filters. Any of them can be the newest.
 func (c chain) sizeWithRecords(hasFilters bool) (size uint64) {
 	for i := range c {
-		size = max(size, c[i].record.seq+1)
+		size = max(size, c[i].Record.Seq+1)
 		if hasFilters && c[i].filter != nil {
-			size = max(size, c[i].filter.record.seq+1)
+			size = max(size, c[i].filter.Record().Seq+1)
 		}
 	}
 	return size
@@ -49,7 +50,7 @@ func (t *link) excludes(d *stateproof.KeyDigest) bool {
 	if t.filter == nil {
 		return false
 	}
-	isExcluded, err := t.filter.excludes(d)
+	isExcluded, err := t.filter.Excludes(d)
 	return isExcluded && err == nil
 }
 
@@ -66,18 +67,18 @@ func (x *excerpt) showBlock(d *stateproof.KeyDigest) {
 // and distinct. For each link from the newest to that of the version, it shows the key's filter block,
 // or else adds the key to those whose positions must be shown. It reads only the links that a plain
 // read would, and those of different keys concurrently. excerptAt returns the excerpt of c[i].
-func (s *segments) locateKeys(c chain, keys [][]byte, maxSeq uint64, excerptAt func(i int) *excerpt) ([]*Entry, error) {
-	newest, digests := make([]*Entry, len(keys)), make([]stateproof.KeyDigest, len(keys))
+func (pr *Prover) locateKeys(c chain, keys [][]byte, maxSeq uint64, excerptAt func(i int) *excerpt) ([]*ledger.Entry, error) {
+	newest, digests := make([]*ledger.Entry, len(keys)), make([]stateproof.KeyDigest, len(keys))
 	isExcluded := make([]bool, len(keys)*len(c))
-	if err := s.forShares(len(keys), c.hasCold(), func(from, to int) (err error) {
+	if err := pr.ledger.ForShares(len(keys), c.hasCold(), func(from, to int) (err error) {
 		for k := from; k < to; k++ {
 			hash := sstable.HashKey(keys[k])
 			digests[k] = stateproof.DigestOf(keys[k])
 			for i := len(c) - 1; i >= 0 && newest[k] == nil; i-- {
 				if c[i].excludes(&digests[k]) {
 					isExcluded[k*len(c)+i] = true
-				} else if newest[k], err = c[i].get(keys[k], hash, maxSeq, true); err != nil {
-					return c[i].wrapError(err)
+				} else if newest[k], err = c[i].Get(keys[k], hash, maxSeq); err != nil {
+					return c[i].WrapError(err)
 				}
 			}
 		}
@@ -99,11 +100,11 @@ func (s *segments) locateKeys(c chain, keys [][]byte, maxSeq uint64, excerptAt f
 
 // provePart proves the leaves and the filter blocks of x.
 func (x *excerpt) provePart() (p stateproof.Part, err error) {
-	p.RecordSeq = x.record.seq
+	p.RecordSeq = x.Record.Seq
 	if len(x.blocks) > 0 {
 		slices.Sort(x.blocks)
-		p.FilterSeq, p.BlockIndexes = x.filter.record.seq, slices.Compact(x.blocks)
-		if p.Blocks, p.BlockHashes, err = x.filter.prove(p.BlockIndexes); err != nil {
+		p.FilterSeq, p.BlockIndexes = x.filter.Record().Seq, slices.Compact(x.blocks)
+		if p.Blocks, p.BlockHashes, err = x.filter.Prove(p.BlockIndexes); err != nil {
 			return p, errFilterUnreadable
 		}
 	}

@@ -1,4 +1,4 @@
-package ledger
+package prove
 
 import (
 	"bytes"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -42,16 +43,16 @@ type IndexProof struct {
 var errPageFull = errors.New("the page is too large")
 
 // ProveIndex proves the answer to a query. It returns the errors of ProveLatest and of
-// opts.Progress. It returns ErrUnrecorded unless opts.Definition is ready and current among the
+// opts.Progress. It returns ledger.ErrUnrecorded unless opts.Definition is ready and current among the
 // provable entries.
-func (l *Ledger) ProveIndex(opts IndexProofOptions, cover Cover) (_ *IndexProof, err error) {
-	defer func() { l.corruption.report(err) }()
-	v, err := l.acquire()
+func (pr *Prover) ProveIndex(opts IndexProofOptions, cover Cover) (_ *IndexProof, err error) {
+	defer pr.report(&err)
+	v, err := pr.ledger.Acquire()
 	if err != nil {
 		return nil, err
 	}
-	defer v.release()
-	b, err := l.collectIndex(v, opts, false)
+	defer v.Release()
+	b, err := pr.collectIndex(v, opts, false)
 	if err != nil {
 		return nil, err
 	}
@@ -59,13 +60,13 @@ func (l *Ledger) ProveIndex(opts IndexProofOptions, cover Cover) (_ *IndexProof,
 	versions := b.versions()
 	p := &IndexProof{Evidence{Versions: versions, AsOf: c.size()}, b.Span, b.asOf, b.hasSupplement}
 	p.Segments = make([]RunOfSegment, len(c))
-	if err := l.segments.forEach(len(c), c.hasCold(), func(i int) (err error) {
+	if err := pr.ledger.ForEach(len(c), c.hasCold(), func(i int) (err error) {
 		p.Segments[len(c)-1-i], err = b.excerpts[i].prove()
 		return err
 	}); err != nil {
-		return nil, l.segments.unlessClosed(err)
+		return nil, err
 	}
-	inclusions, signed, err := l.prover.proveRecords(c, cover)
+	inclusions, signed, err := pr.proveRecords(c, cover)
 	for i := range inclusions {
 		p.Segments[i].SegmentInclusion = inclusions[i]
 	}
@@ -75,34 +76,34 @@ func (l *Ledger) ProveIndex(opts IndexProofOptions, cover Cover) (_ *IndexProof,
 
 // ProveIndexState is like ProveIndex, but returns a state proof for a client that holds a view. The
 // proof has one span, which is the part of opts.Span that it covers. Its puts include the definition.
-func (l *Ledger) ProveIndexState(opts IndexProofOptions, held stateproof.Held, cover Cover) (_ *StateProof, err error) {
-	defer func() { l.corruption.report(err) }()
-	v, err := l.acquire()
+func (pr *Prover) ProveIndexState(opts IndexProofOptions, held stateproof.Held, cover Cover) (_ *StateProof, err error) {
+	defer pr.report(&err)
+	v, err := pr.ledger.Acquire()
 	if err != nil {
 		return nil, err
 	}
-	defer v.release()
+	defer v.Release()
 	return withFilters(func(usesFilters bool) (*StateProof, error) {
-		b, err := l.collectIndex(v, opts, usesFilters)
+		b, err := pr.collectIndex(v, opts, usesFilters)
 		if err != nil {
 			return nil, err
 		}
-		p, err := b.stateProof(l, &held)
+		p, err := b.stateProof(&held)
 		if err != nil {
-			return nil, l.segments.unlessClosed(err)
+			return nil, err
 		}
-		signed, err := l.prover.checkpointOverChain(b.chain, 0, cover)
+		signed, err := pr.checkpointOverChain(b.chain, 0, cover)
 		if err != nil {
 			return nil, err
 		}
 		p.Checkpoint = signed.Note
-		return p, l.prover.completeState(p, &held, &signed)
+		return p, pr.completeState(p, &held, &signed)
 	})
 }
 
 // collectIndex chooses the leaves of a proof, and halves its page until it fits.
-func (l *Ledger) collectIndex(v *view, opts IndexProofOptions, usesFilters bool) (b *indexProver, _ error) {
-	c, err := v.provableChain()
+func (pr *Prover) collectIndex(v ledger.View, opts IndexProofOptions, usesFilters bool) (b *indexProver, _ error) {
+	c, err := chainOf(v)
 	if err != nil {
 		return nil, err
 	}
@@ -110,20 +111,20 @@ func (l *Ledger) collectIndex(v *view, opts IndexProofOptions, usesFilters bool)
 		c.attachFilters(v)
 	}
 	for err = errPageFull; errors.Is(err, errPageFull); opts.Limit = max(1, min(opts.Limit, b.candidates)/2) {
-		b = &indexProver{IndexProofOptions: opts, view: v, chain: c, segments: l.prover.segments, asOf: min(c.size(), cmp.Or(opts.AtMost, c.size()))}
+		b = &indexProver{IndexProofOptions: opts, view: v, chain: c, prover: pr, asOf: min(c.size(), cmp.Or(opts.AtMost, c.size()))}
 		err = b.collect(c)
 	}
-	return b, l.segments.unlessClosed(err)
+	return b, err
 }
 
 // stateProof returns the parts, the span and the puts of a state proof.
-func (b *indexProver) stateProof(l *Ledger, held *stateproof.Held) (*StateProof, error) {
-	p, n := &StateProof{Puts: []Entry{b.definition}}, len(b.chain)
+func (b *indexProver) stateProof(held *stateproof.Held) (*StateProof, error) {
+	p, n := &StateProof{Puts: []ledger.Entry{b.definition}}, len(b.chain)
 	p.Size, p.Sorted, p.Spans = b.chain.size(), b.chain.size(), []stateproof.Span{{Start: b.Span.Start, End: b.Span.End}}
 	if b.Values {
 		var size EvidenceSize
 		for _, e := range b.versions() {
-			l.addPut(p, &e, &size)
+			b.prover.addPut(p, &e, &size)
 			p.addBatch(&e)
 		}
 	}
@@ -131,7 +132,7 @@ func (b *indexProver) stateProof(l *Ledger, held *stateproof.Held) (*StateProof,
 		p.addRecords(x, held)
 	}
 	p.Parts = make([]stateproof.Part, n)
-	return p, b.segments.forEach(n, b.chain.hasCold(), func(i int) (err error) {
+	return p, b.prover.ledger.ForEach(n, b.chain.hasCold(), func(i int) (err error) {
 		p.Parts[n-1-i], err = b.excerpts[i].provePart()
 		return err
 	})
@@ -140,29 +141,29 @@ func (b *indexProver) stateProof(l *Ledger, held *stateproof.Held) (*StateProof,
 // An indexProver chooses the leaves of one IndexProof.
 type indexProver struct {
 	IndexProofOptions
-	view     *view
+	view     ledger.View
 	chain    chain
-	segments *segments
+	prover   *Prover
 	asOf     uint64     // IndexProof.Size
 	excerpts []*excerpt // one per link, oldest first
 
-	definition    Entry // its newest version
+	definition    ledger.Entry // its newest version
 	supplement    index.Supplement
 	skipsOrdinary bool // only the rows of the supplement are shown
 	hasSupplement bool // IndexProof.HasSupplement; set by versions
 
-	rows       []shownRow       // the rows of Span that are shown and older than asOf
-	gaps       []rowGap         // the rows of Span that are not shown
-	candidates int              // an upper bound for the Limit that would select the same page
-	named      int              // the rows whose isNamed is set
-	results    map[uint64]Entry // by seq
+	rows       []shownRow              // the rows of Span that are shown and older than asOf
+	gaps       []rowGap                // the rows of Span that are not shown
+	candidates int                     // an upper bound for the Limit that would select the same page
+	named      int                     // the rows whose isNamed is set
+	results    map[uint64]ledger.Entry // by seq
 	size       EvidenceSize
 	steps      int
 }
 
 // collect shows all leaves that the rules require.
 func (b *indexProver) collect(c chain) error {
-	b.results = make(map[uint64]Entry)
+	b.results = make(map[uint64]ledger.Entry)
 	for i := range c {
 		b.excerpts = append(b.excerpts, newExcerpt(&c[i], &b.size))
 	}
@@ -181,7 +182,7 @@ func (b *indexProver) collect(c chain) error {
 	// The time of the evidence file is that of the first entry that the answer excludes. That entry
 	// is often the newest link's record. If the file cannot show that entry, it uses the time of
 	// the preceding entry.
-	if b.Limit == 0 && b.asOf != c[len(c)-1].record.seq {
+	if b.Limit == 0 && b.asOf != c[len(c)-1].Record.Seq {
 		if _, err := b.showEntry(min(b.asOf, c.size()-1)); err != nil {
 			return err
 		}
@@ -203,24 +204,24 @@ func (b *indexProver) showDocuments() error {
 // showDefinition shows the index's newest definition among the first asOf entries.
 func (b *indexProver) showDefinition(asOf uint64) error {
 	value, isCurrent := b.Definition.Encode(true), false
-	err := b.showNewest([][]byte{index.DefinitionKey(b.Definition.Name)}, asOf, func(e Entry) error {
+	err := b.showNewest([][]byte{index.DefinitionKey(b.Definition.Name)}, asOf, func(e ledger.Entry) error {
 		e.Sum()
 		isCurrent = e.Op == tlog.OpPut && e.ValueHash == sha256.Sum256(value)
 		b.definition, b.definition.Value = e, value
 		return nil
 	})
 	if err == nil && !isCurrent {
-		return ErrUnrecorded
+		return ledger.ErrUnrecorded
 	}
 	return err
 }
 
 // showEntry shows the entry seq, which the chain must cover.
-func (b *indexProver) showEntry(seq uint64) (*Entry, error) {
+func (b *indexProver) showEntry(seq uint64) (*ledger.Entry, error) {
 	x := b.excerptOf(seq)
-	e, err := b.view.entryAt(seq, true)
+	e, err := b.view.EntryAt(seq)
 	if err != nil {
-		return nil, x.wrapError(err)
+		return nil, x.WrapError(err)
 	}
 	var ordinal uint64
 	if e.Op == tlog.OpSegment {
@@ -241,9 +242,9 @@ func (b *indexProver) excerptOf(seq uint64) *excerpt {
 }
 
 // versions returns the results in the order of their first rows.
-func (b *indexProver) versions() []Entry {
+func (b *indexProver) versions() []ledger.Entry {
 	slices.SortFunc(b.rows, func(x, y shownRow) int { return bytes.Compare(x.position, y.position) })
-	versions := make([]Entry, 0, len(b.results))
+	versions := make([]ledger.Entry, 0, len(b.results))
 	for _, row := range b.rows {
 		if e, ok := b.results[row.Seq]; ok {
 			versions, b.hasSupplement = append(versions, e), b.hasSupplement || row.Supplement.Exists
@@ -254,7 +255,7 @@ func (b *indexProver) versions() []Entry {
 }
 
 // addResult adds a version to the results, unless it is already among them.
-func (b *indexProver) addResult(version *Entry) {
+func (b *indexProver) addResult(version *ledger.Entry) {
 	if _, ok := b.results[version.Seq]; !ok {
 		b.results[version.Seq] = b.size.addVersion(version, b.Values)
 	}

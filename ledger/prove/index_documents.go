@@ -1,4 +1,4 @@
-package ledger
+package prove
 
 import (
 	"bytes"
@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/storage/index"
+	"github.com/scribe-ledger/scribe/ledger"
 )
 
 // showCurrent shows the newest version of each candidate's key, and the rows that decide whether
@@ -20,7 +21,7 @@ func (b *indexProver) showCurrent() error {
 	for _, gap := range b.gaps {
 		gapsOf[string(gap.first.Key)] = append(gapsOf[string(gap.first.Key)], gap)
 	}
-	return b.showNewest(slices.CompactFunc(keys, bytes.Equal), b.asOf, func(newest Entry) error {
+	return b.showNewest(slices.CompactFunc(keys, bytes.Equal), b.asOf, func(newest ledger.Entry) error {
 		isResult := hasRow[newest.Seq]
 		for _, gap := range gapsOf[string(newest.Key)] {
 			found, err := b.splitGap(&gap, newest.Seq)
@@ -58,18 +59,18 @@ func (b *indexProver) splitGap(gap *rowGap, seq uint64) (found bool, err error) 
 
 // showNewest shows the newest version of each key among the first asOf entries, and its absence
 // from all newer links. The keys must be sorted and distinct. It calls found with each version.
-func (b *indexProver) showNewest(keys [][]byte, asOf uint64, found func(Entry) error) (err error) {
+func (b *indexProver) showNewest(keys [][]byte, asOf uint64, found func(ledger.Entry) error) (err error) {
 	c := b.chain.before(asOf)
 	hasFilters := slices.ContainsFunc(c, func(t link) bool { return t.filter != nil })
 	if hasFilters {
-		_, err = b.segments.locateKeys(c, keys, asOf-1, func(i int) *excerpt { return b.excerpts[i] })
+		_, err = b.prover.locateKeys(c, keys, asOf-1, func(i int) *excerpt { return b.excerpts[i] })
 	}
 	for i := len(c) - 1; i >= 0 && err == nil; i-- {
 		x := b.excerpts[i]
 		if hasFilters {
 			keys, x.keys = x.keys, nil
 		}
-		keys, err = x.showPositions(b.segments, keys, asOf-1, found, b.step)
+		keys, err = x.showPositions(b.prover.ledger, keys, asOf-1, found, b.step)
 	}
 	return err
 }
@@ -83,7 +84,7 @@ func (b *indexProver) showHistory() error {
 	}
 	for _, x := range b.excerpts {
 		rows := rowsOf[x]
-		if err := x.prefetch(b.segments, len(rows), func(i int) ([]byte, uint64) { return rows[i].Key, rows[i].Seq }); err != nil {
+		if err := x.prefetch(b.prover.ledger, len(rows), func(i int) ([]byte, uint64) { return rows[i].Key, rows[i].Seq }); err != nil {
 			return err
 		}
 		for _, row := range rows {
@@ -106,7 +107,7 @@ func (b *indexProver) showVersion(x *excerpt, key []byte, seq uint64) error {
 		return err
 	}
 	if e.Seq != seq {
-		return x.corruptError(fmt.Sprintf("entry %d does not have the key that its index row names", seq))
+		return x.CorruptError(fmt.Sprintf("entry %d does not have the key that its index row names", seq))
 	}
 	b.addResult(e)
 	return b.step()
@@ -124,7 +125,7 @@ func (b *indexProver) showDeclaration(asOf uint64) error {
 	if b.Reach == nil {
 		return nil
 	}
-	return b.showNewest([][]byte{index.DeclarationKey(b.Definition.ID)}, asOf, func(e Entry) error {
+	return b.showNewest([][]byte{index.DeclarationKey(b.Definition.ID)}, asOf, func(e ledger.Entry) error {
 		b.supplement = index.ParseDeclaration(e.ContentType)
 		return nil
 	})
@@ -139,7 +140,7 @@ func (b *indexProver) showUncovered(isCold bool) error {
 	found, work := 0, 0
 	for _, rest := range b.Reach.Uncovered {
 		for bytes.Compare(rest.Start, rest.End) < 0 && found < MaxUncovered && work < MaxUncoveredWork {
-			page := indexProver{view: b.view, chain: b.chain, segments: b.segments, asOf: b.asOf, excerpts: b.excerpts, supplement: b.supplement, results: make(map[uint64]Entry),
+			page := indexProver{view: b.view, chain: b.chain, prover: b.prover, asOf: b.asOf, excerpts: b.excerpts, supplement: b.supplement, results: make(map[uint64]ledger.Entry),
 				IndexProofOptions: IndexProofOptions{Definition: b.Definition, Span: rest, Reach: &index.Reach{Results: rest},
 					History: b.History, Limit: MaxUncovered - found}, skipsOrdinary: true}
 			if err := page.showRows(isCold); err != nil {

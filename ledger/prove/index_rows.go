@@ -1,4 +1,4 @@
-package ledger
+package prove
 
 import (
 	"bytes"
@@ -73,7 +73,7 @@ func (b *indexProver) locateSpan(isCold bool) ([]*rowRange, error) {
 		spans = append(spans, b.supplement.Place(b.Definition.ID, b.Span.Intersect(b.Reach.Results)))
 	}
 	ranges := make([]*rowRange, len(b.excerpts)*len(spans))
-	if err := b.segments.forEach(len(b.excerpts), isCold, func(i int) error {
+	if err := b.prover.ledger.ForEach(len(b.excerpts), isCold, func(i int) error {
 		x := b.excerpts[i]
 		for j, span := range spans {
 			lo, loErr := x.search(span.Start, math.MaxUint64)
@@ -122,7 +122,7 @@ func (b *indexProver) showRow(x *excerpt, ordinal uint64) (row shownRow, err err
 	}
 	var ok bool
 	if row.Row, ok = b.Definition.ParseRow(e.Key); !ok {
-		return row, x.corruptError(fmt.Sprintf("entry %d is not a row of index %s", e.Seq, b.Definition.Name))
+		return row, x.CorruptError(fmt.Sprintf("entry %d is not a row of index %s", e.Seq, b.Definition.Name))
 	}
 	row.isNamed = len(row.Key) == 0 && row.Seq < b.asOf && b.named < MaxUncovered
 	if row.isNamed {

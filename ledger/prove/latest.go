@@ -1,17 +1,16 @@
-package ledger
+package prove
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"math"
 	"slices"
 
+	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/sstable"
 	"github.com/scribe-ledger/scribe/tlog"
-	"github.com/scribe-ledger/scribe/vfs"
 )
 
 // A LatestProof proves which version of a key is the newest among the first AsOf entries, or that
@@ -19,7 +18,7 @@ import (
 // checkpoint. See docs/reference/format/verifier.md for why it is sound.
 type LatestProof struct {
 	AsOf       uint64
-	Newest     *Entry // without a large value; may be a tombstone; nil if there is none
+	Newest     *ledger.Entry // without a large value; may be a tombstone; nil if there is none
 	Checkpoint sign.Signed
 	Segments   []PlaceInSegment // newest first; empty if the tail starts with Newest
 	Tail       *Tail
@@ -59,53 +58,53 @@ type LeafOfSegment struct {
 // ProveLatest proves a key's newest version, or its absence, in the recorded segments and trees. It
 // reads one or two blocks from each segment, from the newest to the one that has the key. It
 // verifies the proof, and returns a *vfs.CorruptError if an entry no longer matches its leaf. It
-// also returns ordinary read errors, errors from cover, ErrUnrecorded and ErrLongTail.
-func (l *Ledger) ProveLatest(key []byte, opts LatestOptions, cover Cover) (_ *LatestProof, err error) {
-	defer func() { l.corruption.report(err) }()
-	v, c, err := l.acquireChain()
+// also returns ordinary read errors, errors from cover, ledger.ErrUnrecorded and ErrLongTail.
+func (pr *Prover) ProveLatest(key []byte, opts LatestOptions, cover Cover) (_ *LatestProof, err error) {
+	defer pr.report(&err)
+	v, c, err := pr.acquireChain()
 	if err != nil {
 		return nil, err
 	}
-	defer v.release()
+	defer v.Release()
 	if opts.MaxTail > 0 {
-		return l.prover.proveCurrent(v, c, key, opts, cover)
+		return pr.proveCurrent(v, c, key, opts, cover)
 	}
 	p := &LatestProof{AsOf: c.size()}
 	if c, p.Newest, err = c.fromNewest(key); err != nil {
 		return nil, err
 	}
-	if p.Checkpoint, err = l.prover.checkpointOverChain(c, opts.MinCheckpoint, cover); err != nil {
+	if p.Checkpoint, err = pr.checkpointOverChain(c, opts.MinCheckpoint, cover); err != nil {
 		return nil, err
 	}
-	return p, l.prover.provePositions(p, c, key)
+	return p, pr.provePositions(p, c, key)
 }
 
 // provePositions sets p.Segments to the position of key in each link. The oldest link must hold
 // p.Newest, if there is one.
-func (pr *prover) provePositions(p *LatestProof, c chain, key []byte) error {
+func (pr *Prover) provePositions(p *LatestProof, c chain, key []byte) error {
 	inclusions, err := pr.includeRecords(c, &p.Checkpoint)
 	if err != nil {
 		return err
 	}
 	p.Segments = make([]PlaceInSegment, len(c))
-	return pr.segments.unlessClosed(pr.segments.forEach(len(c), c.hasCold(), func(i int) error {
+	return pr.ledger.ForEach(len(c), c.hasCold(), func(i int) error {
 		at := len(c) - 1 - i
 		leaves, found, err := c[at].provePosition(key)
 		if err == nil && found != (p.Newest != nil && at == 0) {
-			err = c[at].corruptError("filter is inconsistent with the data")
+			err = c[at].CorruptError("filter is inconsistent with the data")
 		}
 		p.Segments[i] = PlaceInSegment{SegmentInclusion: inclusions[i], Leaves: leaves}
-		return c[at].wrapError(err)
-	}))
+		return c[at].WrapError(err)
+	})
 }
 
 // fromNewest returns the newest version of key in the chain, together with the link that holds it
 // and all newer links. If the key has no version, it returns all links.
-func (c chain) fromNewest(key []byte) (chain, *Entry, error) {
+func (c chain) fromNewest(key []byte) (chain, *ledger.Entry, error) {
 	hash := sstable.HashKey(key)
 	for i, t := range slices.Backward(c) {
-		if e, err := t.get(key, hash, math.MaxUint64, true); err != nil || e != nil {
-			return c[i:], e, t.wrapError(err)
+		if e, err := t.Get(key, hash, math.MaxUint64); err != nil || e != nil {
+			return c[i:], e, t.WrapError(err)
 		}
 	}
 	return c, nil, nil
@@ -139,25 +138,11 @@ func (t *link) provePosition(key []byte) (leaves []LeafOfSegment, found bool, er
 			return nil, false, err
 		}
 		if err := merkle.VerifyInclusion(merkle.LeafHash(leaf.Record), from, t.Entries, leaf.Inclusion, t.Root); err != nil {
-			return nil, false, t.corruptError(fmt.Sprintf("entry %d: %v", e.Seq, err))
+			return nil, false, t.CorruptError(fmt.Sprintf("entry %d: %v", e.Seq, err))
 		}
 		leaves = append(leaves, leaf)
 	}
 	return leaves, found, nil
-}
-
-// corruptError returns the error for entries that do not match their stored hashes despite valid
-// checksums.
-func (t *table) corruptError(reason string) error {
-	return &vfs.CorruptError{File: t.owner.fileOf(t), Reason: reason + "; restore the segment from a peer or a backup"}
-}
-
-// unlessClosed returns ErrClosed if closing the ledger may have caused err, and otherwise err.
-func (s *segments) unlessClosed(err error) error {
-	if errors.Is(err, context.Canceled) && s.closing.Err() != nil {
-		return ErrClosed
-	}
-	return err
 }
 
 // A Tail is the run of entries from a proof's AsOf to the end of its checkpoint, proven in the
@@ -167,18 +152,21 @@ type Tail struct {
 	FirstProof, LastProof []merkle.Hash
 }
 
+// ErrLongTail means that the tail of a proof would exceed its limit.
+var ErrLongTail = errors.New("ledger: too many entries follow the sorted ones")
+
 // maxTailBytes limits the total size of a tail's records.
 const maxTailBytes = 1 << 20
 
 // proveCurrent implements ProveLatest for a proof with a tail. c is the chain of v.
-func (pr *prover) proveCurrent(v *view, c chain, key []byte, opts LatestOptions, cover Cover) (*LatestProof, error) {
-	if c.size() < v.oldestMemtable().First() {
+func (pr *Prover) proveCurrent(v ledger.View, c chain, key []byte, opts LatestOptions, cover Cover) (*LatestProof, error) {
+	if c.size() < v.SegmentedSize() {
 		return nil, ErrLongTail // it would include unrecorded segments
 	}
 	p := &LatestProof{AsOf: c.size()}
 	first, size := p.AsOf, opts.MinCheckpoint
 	if next := pr.ledger.NextSeq(); !opts.Lagging && next > p.AsOf {
-		recent, err := v.newestVersion(key, p.AsOf, next-1)
+		recent, err := v.NewestVersion(key, p.AsOf, next-1)
 		if err != nil {
 			return nil, err
 		}
@@ -208,17 +196,17 @@ func (pr *prover) proveCurrent(v *view, c chain, key []byte, opts LatestOptions,
 
 // proveTail adds the entries from p.AsOf to the end of p.Checkpoint to p. If they include a version
 // of key, it sets p.Newest and starts the tail there.
-func (pr *prover) proveTail(p *LatestProof, key []byte, maxEntries int) error {
+func (pr *Prover) proveTail(p *LatestProof, key []byte, maxEntries int) error {
 	end := p.Checkpoint.Size
 	if end <= p.AsOf {
 		return nil
 	}
-	v, err := pr.ledger.acquire() // an earlier view may end before the checkpoint
+	v, err := pr.ledger.Acquire() // an earlier view may end before the checkpoint
 	if err != nil {
 		return err
 	}
-	defer v.release()
-	recent, err := v.newestVersion(key, p.AsOf, end-1)
+	defer v.Release()
+	recent, err := v.NewestVersion(key, p.AsOf, end-1)
 	if err != nil {
 		return err
 	}
@@ -231,7 +219,7 @@ func (pr *prover) proveTail(p *LatestProof, key []byte, maxEntries int) error {
 	var records []byte
 	ends := make([]int, 0, end-p.AsOf)
 	for seq := p.AsOf; seq < end; seq++ {
-		e, err := v.entryAt(seq, true)
+		e, err := v.EntryAt(seq)
 		if err != nil {
 			return err
 		}
@@ -259,8 +247,8 @@ func (pr *prover) proveTail(p *LatestProof, key []byte, maxEntries int) error {
 }
 
 // proveRun adds the paths to a tail that starts at seq first, and verifies it.
-func (pr *prover) proveRun(t *Tail, first uint64, under *sign.Signed) (err error) {
-	tree := pr.tree.Load()
+func (pr *Prover) proveRun(t *Tail, first uint64, under *sign.Signed) (err error) {
+	tree := pr.ledger.Tree()
 	if t.FirstProof, err = tree.Inclusion(first, under.Size, pr.ledger); err != nil {
 		return err
 	}
@@ -272,7 +260,7 @@ func (pr *prover) proveRun(t *Tail, first uint64, under *sign.Signed) (err error
 		leaves[i] = merkle.LeafHash(record)
 	}
 	if err := merkle.VerifyRun(leaves, first, under.Size, t.FirstProof, t.LastProof, under.Root); err != nil {
-		return &vfs.CorruptError{File: pr.segments.dir.segmentDir(), Reason: fmt.Sprintf("ledger tree from entry %d: %v", first, err)}
+		return pr.ledger.CorruptTreeError(fmt.Sprintf("ledger tree from entry %d: %v", first, err))
 	}
 	return nil
 }

@@ -1,10 +1,10 @@
-package ledger
+package prove
 
 import (
 	"bytes"
 	"slices"
 
-	"github.com/scribe-ledger/scribe/tlog"
+	"github.com/scribe-ledger/scribe/ledger"
 )
 
 // Unless a proof is compact, it can omit versions only at the ends of a page. A page therefore ends
@@ -31,11 +31,11 @@ type rangePage struct {
 
 // collectRuns reads the range from all links until it reaches a limit. It records in p where it
 // stopped.
-func (s *segments) collectRuns(c chain, opts RangeProofOptions, p *RangeProof) ([]*run, error) {
+func (pr *Prover) collectRuns(c chain, opts RangeProofOptions, p *RangeProof) ([]*run, error) {
 	page := rangePage{opts, make([]*run, len(c))}
-	err := s.forEach(len(c), c.hasCold(), func(i int) (err error) {
+	err := pr.ledger.ForEach(len(c), c.hasCold(), func(i int) (err error) {
 		page.runs[i], err = beginRun(&c[i], opts.Start, opts.AsOf)
-		return c[i].wrapError(err)
+		return c[i].WrapError(err)
 	})
 	if err != nil {
 		return nil, err
@@ -123,11 +123,8 @@ func (p *rangePage) affordableVersions(key []byte) uint64 {
 	budget := min(p.bytesLeft(), max(minPageBreak, len(p.runs)*pageBreakPerSegment))
 	i := slices.IndexFunc(p.runs, func(r *run) bool { return r.pending > 0 })
 	sample := p.runs[i].head
-	return uint64(max(budget, 0) / (recordOverhead + len(key) + len(sample.ContentType) + len(sample.Principal)))
+	return uint64(max(budget, 0) / (ledger.RecordOverhead + len(key) + len(sample.ContentType) + len(sample.Principal)))
 }
-
-// recordOverhead is the size of a record's fixed fields.
-const recordOverhead = tlog.MaxRecordBytes - tlog.MaxKeyBytes - tlog.MaxContentTypeBytes - tlog.MaxPrincipalBytes
 
 // nextKey returns the smallest next key of any run, or nil if all have ended.
 func (p *rangePage) nextKey() (key []byte) {
@@ -153,7 +150,7 @@ func (p *rangePage) bytesLeft() int {
 
 func (p *rangePage) coldGaps() (n int) {
 	for _, r := range p.runs {
-		if r.t.isCold() {
+		if r.t.IsCold() {
 			n += r.gaps
 		}
 	}
@@ -164,7 +161,7 @@ func (p *rangePage) coldGaps() (n int) {
 func (p *rangePage) forEach(f func(*run) error) error {
 	for _, r := range p.runs {
 		if err := f(r); err != nil {
-			return r.t.wrapError(err)
+			return r.t.WrapError(err)
 		}
 	}
 	return nil

@@ -1,4 +1,4 @@
-package ledger
+package prove
 
 import (
 	"cmp"
@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -40,12 +41,12 @@ type period struct {
 // locatePeriod finds the times [from, to) in a chain of the view. The ledger has at least size
 // entries, including the chain's records. It returns an *UnboundedError if the end of the period
 // cannot be proven.
-func (v *view) locatePeriod(c chain, from, to int64, size uint64) (p period, err error) {
-	if p.end, err = v.countUntil(to-1, size); err != nil {
+func locatePeriod(v ledger.View, c chain, from, to int64, size uint64) (p period, err error) {
+	if p.end, err = v.CountUntil(to-1, size); err != nil {
 		return p, err
 	}
 	if p.after, err = c.firstRecordFrom(p.end); err == nil && p.after == nil {
-		p.after, err = v.lastBound(c, size)
+		p.after, err = lastBound(v, c, size)
 	}
 	switch {
 	case err != nil:
@@ -56,7 +57,7 @@ func (v *view) locatePeriod(c chain, from, to int64, size uint64) (p period, err
 		return p, &UnboundedError{p.after.Time}
 	}
 	if from != math.MinInt64 {
-		if p.first, err = v.countUntil(from-1, size); err != nil {
+		if p.first, err = v.CountUntil(from-1, size); err != nil {
 			return p, err
 		}
 		if p.before, err = c.lastRecordBefore(p.first); err != nil {
@@ -74,11 +75,11 @@ func (v *view) locatePeriod(c chain, from, to int64, size uint64) (p period, err
 }
 
 // lastBound returns the last segment record that is in the chain or directly follows it, or nil.
-func (v *view) lastBound(c chain, size uint64) (*Bound, error) {
+func lastBound(v ledger.View, c chain, size uint64) (*Bound, error) {
 	if seq := c.size(); seq < size {
-		e, err := v.entryAt(seq, true)
-		if holder := v.tableOf(seq); holder != nil {
-			err = holder.wrapError(err)
+		e, err := v.EntryAt(seq)
+		if i, isSealed := v.FindSegment(seq); isSealed {
+			err = v.Segment(i).WrapError(err)
 		}
 		if err != nil {
 			return nil, err
@@ -128,25 +129,25 @@ func (c chain) lastRecordBefore(seq uint64) (*Bound, error) {
 // in total. The segment records are the link's first leaves, in seq order.
 func (t *link) countRecords(seq uint64) (below, all uint64, err error) {
 	if _, all, _, err = t.Find(nil, math.MaxUint64); err != nil {
-		return 0, 0, t.wrapError(err)
+		return 0, 0, t.WrapError(err)
 	}
 	n := sort.Search(int(all), func(i int) bool {
 		e, failed := t.At(uint64(i), true)
 		err = cmp.Or(err, failed)
 		return err != nil || e.Seq >= seq
 	})
-	return uint64(n), all, t.wrapError(err)
+	return uint64(n), all, t.WrapError(err)
 }
 
 func (t *link) boundAt(ordinal uint64) (*Bound, error) {
 	e, err := t.At(ordinal, false)
 	if err != nil {
-		return nil, t.wrapError(err)
+		return nil, t.WrapError(err)
 	}
 	return boundOf(e)
 }
 
-func boundOf(e Entry) (*Bound, error) {
+func boundOf(e ledger.Entry) (*Bound, error) {
 	e.Sum()
 	record, err := tlog.AppendRecord(nil, &e.Record)
 	return &Bound{Seq: e.Seq, Time: e.Time, Record: record}, err

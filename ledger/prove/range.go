@@ -1,4 +1,4 @@
-package ledger
+package prove
 
 import (
 	"cmp"
@@ -51,13 +51,13 @@ type RunOfSegment struct {
 
 // ProveRange proves the contents of a key range. It returns the errors of ProveLatest, and
 // merkle.ErrRange if AsOf exceeds the largest provable size.
-func (l *Ledger) ProveRange(opts RangeProofOptions, cover Cover) (_ *RangeProof, err error) {
-	defer func() { l.corruption.report(err) }()
-	v, c, err := l.acquireChain()
+func (pr *Prover) ProveRange(opts RangeProofOptions, cover Cover) (_ *RangeProof, err error) {
+	defer pr.report(&err)
+	v, c, err := pr.acquireChain()
 	if err != nil {
 		return nil, err
 	}
-	defer v.release()
+	defer v.Release()
 	if opts.AsOf == 0 {
 		opts.AsOf = min(c.size(), cmp.Or(opts.AtMost, c.size()))
 	}
@@ -66,12 +66,12 @@ func (l *Ledger) ProveRange(opts RangeProofOptions, cover Cover) (_ *RangeProof,
 	if p.AsOf < opts.AsOf {
 		return nil, fmt.Errorf("%w: proofs cover %d entries so far, not %d", merkle.ErrRange, p.AsOf, opts.AsOf)
 	}
-	opts.Start, opts.End = l.withoutIndexes(opts.Start, opts.End)
-	runs, err := l.segments.collectRuns(c, opts, p)
+	opts.Start, opts.End = pr.withoutIndexes(opts.Start, opts.End)
+	runs, err := pr.collectRuns(c, opts, p)
 	if err != nil {
-		return nil, l.segments.unlessClosed(err)
+		return nil, err
 	}
-	inclusions, signed, err := l.prover.proveRecords(c, cover)
+	inclusions, signed, err := pr.proveRecords(c, cover)
 	if err != nil {
 		return nil, err
 	}
@@ -79,7 +79,7 @@ func (l *Ledger) ProveRange(opts RangeProofOptions, cover Cover) (_ *RangeProof,
 	for i, r := range slices.Backward(runs) {
 		part, err := r.prove(opts.Compact)
 		if err != nil {
-			return nil, c[i].wrapError(err)
+			return nil, c[i].WrapError(err)
 		}
 		part.SegmentInclusion = inclusions[len(c)-1-i]
 		p.Segments = append(p.Segments, part)
@@ -90,8 +90,8 @@ func (l *Ledger) ProveRange(opts RangeProofOptions, cover Cover) (_ *RangeProof,
 // withoutIndexes limits a key range to the keys of clients. A proof still states the requested
 // range, because the range's right neighbor shows that only index entries follow. The caller must
 // get the proof's chain before calling withoutIndexes.
-func (l *Ledger) withoutIndexes(start, end []byte) (_, _ []byte) {
-	table, root := l.Indexes(), []byte(system.Root)
+func (pr *Prover) withoutIndexes(start, end []byte) (_, _ []byte) {
+	table, root := pr.ledger.Indexes(), []byte(system.Root)
 	if table.Hides(start) {
 		start = root
 	}
@@ -112,19 +112,19 @@ type HistoryProofOptions struct {
 // ProveHistory proves consecutive versions of a key, starting with the newest one before
 // opts.Before. The proof ends with the segment in which a limit is reached. It returns the errors
 // of ProveLatest.
-func (l *Ledger) ProveHistory(key []byte, opts HistoryProofOptions, cover Cover) (_ *RangeProof, err error) {
-	defer func() { l.corruption.report(err) }()
-	v, c, err := l.acquireChain()
+func (pr *Prover) ProveHistory(key []byte, opts HistoryProofOptions, cover Cover) (_ *RangeProof, err error) {
+	defer pr.report(&err)
+	v, c, err := pr.acquireChain()
 	if err != nil {
 		return nil, err
 	}
-	defer v.release()
+	defer v.Release()
 	c = slices.DeleteFunc(c, func(t link) bool { return t.FirstSeq >= opts.Cover })
-	p := &RangeProof{AsOf: c.size(), Start: key, End: append(slices.Clip(key), 0)}
-	if p.Segments, err = l.segments.proveVersions(c, key, opts); err != nil {
-		return nil, l.segments.unlessClosed(err)
+	p := &RangeProof{AsOf: c.size(), Start: key, End: keyAfter(key)}
+	if p.Segments, err = pr.proveVersions(c, key, opts); err != nil {
+		return nil, err
 	}
-	inclusions, signed, err := l.prover.proveRecords(c[len(c)-len(p.Segments):], cover)
+	inclusions, signed, err := pr.proveRecords(c[len(c)-len(p.Segments):], cover)
 	if err != nil {
 		return nil, err
 	}
@@ -138,14 +138,14 @@ func (l *Ledger) ProveHistory(key []byte, opts HistoryProofOptions, cover Cover)
 // proveVersions proves one run of each link, newest first, until a limit is reached. It opens the
 // runs in groups of doubling size, so that it reads cold segments concurrently but rarely reads a
 // segment that the proof does not need.
-func (s *segments) proveVersions(c chain, key []byte, left HistoryProofOptions) (out []RunOfSegment, err error) {
+func (pr *Prover) proveVersions(c chain, key []byte, left HistoryProofOptions) (out []RunOfSegment, err error) {
 	for width := 1; len(c) > 0; width *= 2 {
 		group := c[max(0, len(c)-width):]
 		c = c[:len(c)-len(group)]
 		runs := make([]*run, len(group))
-		if err := s.forEach(len(runs), group.hasCold(), func(i int) (err error) {
+		if err := pr.ledger.ForEach(len(runs), group.hasCold(), func(i int) (err error) {
 			runs[i], err = beginRun(&group[i], key, left.Before)
-			return group[i].wrapError(err)
+			return group[i].WrapError(err)
 		}); err != nil {
 			return nil, err
 		}
@@ -155,7 +155,7 @@ func (s *segments) proveVersions(c chain, key []byte, left HistoryProofOptions) 
 				part, err = r.prove(false)
 			}
 			if err != nil {
-				return nil, r.t.wrapError(err)
+				return nil, r.t.WrapError(err)
 			}
 			out = append(out, part)
 			if left.Versions == 0 {

@@ -1,31 +1,35 @@
-package ledger
+package prove
 
 import (
 	"bytes"
 	"fmt"
 	"math"
 	"math/bits"
+	"slices"
 
+	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/merkle"
-	"github.com/scribe-ledger/scribe/tlog"
 )
 
 // minGap is the smallest number of versions that a compact proof replaces with hashes. Replacing
 // fewer versions would save too little to be worth a read of their leaf tile.
 const minGap = 3
 
+// keyAfter returns the smallest key that is greater than key.
+func keyAfter(key []byte) []byte { return append(slices.Clip(key), 0) }
+
 // A run collects entries of a segment in order: the left neighbor of a range, followed by the
 // versions of each key. They are consecutive, unless skipPending leaves a gap.
 type run struct {
 	t        *link
-	it       entryScan
+	it       ledger.EntryScan
 	records  [][]byte // canonical records
 	ordinals []uint64 // of the records
 	bytes    int      // size of the records, plus an upper bound for the hashes of the gaps
 	gaps     int
-	head     *Entry // the next entry; nil at the end of the run
-	at       uint64 // ordinal of head
-	pending  uint64 // versions from head onwards, as counted by countVersions
+	head     *ledger.Entry // the next entry; nil at the end of the run
+	at       uint64        // ordinal of head
+	pending  uint64        // versions from head onwards, as counted by countVersions
 }
 
 // beginRun starts a run with the left neighbor of a range. That is the entry just before the newest
@@ -36,7 +40,7 @@ func beginRun(t *link, start []byte, asOf uint64) (*run, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &run{t: t, it: t.scan()}
+	r := &run{t: t, it: t.Scan()}
 	if err := r.seek(ordinal - min(ordinal, 1)); err != nil || ordinal == 0 {
 		return r, err
 	}
@@ -69,17 +73,11 @@ func (r *run) appendHead() error {
 	return r.seek(r.at + 1)
 }
 
-// encodeRecord returns the canonical record of e.
-func encodeRecord(e Entry) ([]byte, error) {
-	e.Sum()
-	return tlog.AppendRecord(make([]byte, 0, recordOverhead+len(e.Key)+len(e.ContentType)+len(e.Principal)), &e.Record)
-}
-
 // encodeRecord returns the canonical record of one of the link's entries.
-func (t *link) encodeRecord(e Entry) ([]byte, error) {
-	record, err := encodeRecord(e)
+func (t *link) encodeRecord(e ledger.Entry) ([]byte, error) {
+	record, err := ledger.EncodeRecord(e)
 	if err != nil {
-		return nil, t.corruptError(fmt.Sprintf("entry %d: %v", e.Seq, err))
+		return nil, t.CorruptError(fmt.Sprintf("entry %d: %v", e.Seq, err))
 	}
 	return record, nil
 }
@@ -102,7 +100,7 @@ func (r *run) countVersions(key []byte, minSeq uint64) error {
 	if end <= r.at {
 		// head is one of the versions, so their end must be after it. The count would underflow
 		// otherwise.
-		return r.t.corruptError(fmt.Sprintf("the index is inconsistent with entry %d", r.head.Seq))
+		return r.t.CorruptError(fmt.Sprintf("the index is inconsistent with entry %d", r.head.Seq))
 	}
 	r.pending = end - r.at
 	return nil
@@ -172,7 +170,7 @@ func (r *run) prove(compact bool) (out RunOfSegment, err error) {
 		err = merkle.VerifyRun(leaves, first, r.t.Entries, out.FirstProof, out.LastProof, r.t.Root)
 	}
 	if err != nil {
-		return out, r.t.corruptError(fmt.Sprintf("the entries at ordinals %d to %d: %v", first, last, err))
+		return out, r.t.CorruptError(fmt.Sprintf("the entries at ordinals %d to %d: %v", first, last, err))
 	}
 	return out, nil
 }

@@ -1,4 +1,4 @@
-package ledger
+package prove
 
 import (
 	"bytes"
@@ -10,10 +10,10 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
-	"github.com/scribe-ledger/scribe/vfs"
 )
 
 // StateProofOptions configures ProveState.
@@ -34,7 +34,7 @@ type StateProofOptions struct {
 type StateProof struct {
 	stateproof.Proof // without Position and Values
 	// Puts has the requested versions whose values can be sent, by ascending seq. Values are as stored.
-	Puts     []Entry
+	Puts     []ledger.Entry
 	LastLeaf merkle.Hash // of the state's last entry; zero if it is unreadable
 }
 
@@ -44,13 +44,13 @@ var ErrLargeProof = errors.New("the proof is too large")
 // ProveState proves the keys, ranges and histories of a request. It returns the errors of ProveLatest
 // and of opts.Progress, and ErrLargeProof. It returns merkle.ErrRange if the ledger is empty, or if
 // the checkpoint from cover is too small.
-func (l *Ledger) ProveState(opts StateProofOptions, cover Cover) (_ *StateProof, err error) {
-	defer func() { l.corruption.report(err) }()
+func (pr *Prover) ProveState(opts StateProofOptions, cover Cover) (_ *StateProof, err error) {
+	defer pr.report(&err)
 	return withFilters(func(usesFilters bool) (*StateProof, error) {
-		b := &stateProver{StateProofOptions: opts, ledger: l, proof: new(StateProof)}
+		b := &stateProver{StateProofOptions: opts, prover: pr, ledger: pr.ledger, proof: new(StateProof)}
 		b.usesFilters = usesFilters && len(opts.Keys)+len(opts.Histories) > 0
 		if err := b.build(cover); err != nil {
-			return nil, l.segments.unlessClosed(err)
+			return nil, err
 		}
 		return b.proof, nil
 	})
@@ -59,53 +59,54 @@ func (l *Ledger) ProveState(opts StateProofOptions, cover Cover) (_ *StateProof,
 // A stateProver builds one StateProof.
 type stateProver struct {
 	StateProofOptions
-	ledger *Ledger
-	view   *view // has the tail
-	chain  chain // the links that start before the end of the state
+	prover *Prover
+	ledger *ledger.ReadHandle
+	view   ledger.View // has the tail
+	chain  chain       // the links that start before the end of the state
 	signed sign.Signed
 	proof  *StateProof
 
 	usesFilters bool
 
-	unsorted []uint64 // the seqs of the keys' newest versions, for those that follow the chain
-	pending  [][]byte // the other keys
-	searched uint64   // unsorted and pending are as of this size
-	tail     []*Entry // its puts and deletes, newest first; loaded only for ranges and histories
+	unsorted []uint64        // the seqs of the keys' newest versions, for those that follow the chain
+	pending  [][]byte        // the other keys
+	searched uint64          // unsorted and pending are as of this size
+	tail     []*ledger.Entry // its puts and deletes, newest first; loaded only for ranges and histories
 	parts    []*statePart
 	meter    stateMeter
 }
 
 func (b *stateProver) build(cover Cover) error {
 	next := b.ledger.NextSeq()
-	v, err := b.ledger.acquire()
+	v, err := b.ledger.Acquire()
 	if err != nil {
 		return err
 	}
-	defer v.release()
+	defer v.Release()
 	if err := b.chooseState(v, next, cover); err != nil {
 		return err
 	}
 	b.view = v
 	if b.proof.Size > next { // v may end before the checkpoint
-		if b.view, err = b.ledger.acquire(); err != nil {
+		if b.view, err = b.ledger.Acquire(); err != nil {
 			return err
 		}
-		defer b.view.release()
+		defer b.view.Release()
 	}
 	return b.prove()
 }
 
 // chooseState selects the chain, the checkpoint and the size of the state. v has the first next entries.
-func (b *stateProver) chooseState(v *view, next uint64, cover Cover) (err error) {
+func (b *stateProver) chooseState(v ledger.View, next uint64, cover Cover) (err error) {
 	if next == 0 {
 		return fmt.Errorf("%w: the ledger is empty", merkle.ErrRange)
 	}
-	if b.chain, err = v.provableChain(); err != nil {
+	if b.chain, err = chainOf(v); err != nil {
 		return err
 	}
 	asOf := cmp.Or(b.AsOf, math.MaxUint64)
-	if b.chain.size() < min(asOf, v.oldestMemtable().First()) {
-		return ErrUnrecorded
+	if b.chain.size() < min(asOf, v.SegmentedSize()) {
+		return ledger.ErrUnrecorded
 	}
 	b.chain = b.chain.before(asOf)
 	if b.usesFilters {
@@ -118,14 +119,14 @@ func (b *stateProver) chooseState(v *view, next uint64, cover Cover) (err error)
 	if b.isLongTail(min(asOf, size)) { // before a signature is requested
 		return ErrLongTail
 	}
-	if b.signed, err = b.ledger.prover.checkpointOver(size-1, cover); err != nil {
+	if b.signed, err = b.prover.checkpointOver(size-1, cover); err != nil {
 		return err
 	}
 	if b.signed.Size < size {
 		return fmt.Errorf("%w: the checkpoint has %d entries, want %d", merkle.ErrRange, b.signed.Size, size)
 	}
 	for i := range b.chain {
-		if t := &b.chain[i]; t.filter != nil && t.filter.record.seq >= b.signed.Size {
+		if t := &b.chain[i]; t.filter != nil && t.filter.Record().Seq >= b.signed.Size {
 			t.filter = nil
 		}
 	}
@@ -134,12 +135,12 @@ func (b *stateProver) chooseState(v *view, next uint64, cover Cover) (err error)
 }
 
 // findUnsorted divides the keys into unsorted and pending, as of the first size entries.
-func (b *stateProver) findUnsorted(v *view, size uint64) error {
+func (b *stateProver) findUnsorted(v ledger.View, size uint64) error {
 	b.searched, b.unsorted, b.pending = size, b.unsorted[:0], slices.Grow(b.pending[:0], len(b.Keys))
 	for _, key := range b.Keys {
 		if size <= b.chain.size() {
 			b.pending = append(b.pending, key)
-		} else if x, err := v.newestVersion(key, b.chain.size(), size-1); err != nil {
+		} else if x, err := v.NewestVersion(key, b.chain.size(), size-1); err != nil {
 			return err
 		} else if x.Exists {
 			b.unsorted = append(b.unsorted, x.Seq)
@@ -219,7 +220,7 @@ func (b *stateProver) prove() error {
 	if err := b.proveParts(); err != nil {
 		return err
 	}
-	if err := b.ledger.prover.completeState(p, &b.Held, &b.signed); err != nil {
+	if err := b.prover.completeState(p, &b.Held, &b.signed); err != nil {
 		return err
 	}
 	return b.meter.report()
@@ -236,7 +237,7 @@ func (b *stateProver) readTail() error {
 		if isHeld && !isRequested && !isSearched {
 			continue
 		}
-		e, err := b.view.entryAt(seq, true)
+		e, err := b.view.EntryAt(seq)
 		if err != nil || e == nil {
 			return cmp.Or(err, fmt.Errorf("%w: entry %d", merkle.ErrRange, seq))
 		}
@@ -250,7 +251,7 @@ func (b *stateProver) readTail() error {
 			continue
 		}
 		var shown stateproof.Entry
-		if shown.Record, err = encodeRecord(*e); err != nil {
+		if shown.Record, err = ledger.EncodeRecord(*e); err != nil {
 			return err
 		}
 		if e.Op == tlog.OpSegment {
@@ -258,7 +259,7 @@ func (b *stateProver) readTail() error {
 		}
 		p.Entries = append(p.Entries, shown)
 		size += len(shown.Record)
-		if b.ledger.opts.thresholds.IsExceeded("ledger.maxTailBytes", size, maxTailBytes) {
+		if b.ledger.Thresholds().IsExceeded("prove.maxTailBytes", size, maxTailBytes) {
 			return ErrLongTail
 		}
 	}
@@ -274,34 +275,34 @@ const (
 )
 
 // addPut adds a requested version to the proof's puts, if its value is to be sent.
-func (b *stateProver) addPut(e *Entry) {
+func (b *stateProver) addPut(e *ledger.Entry) {
 	if b.Values {
-		b.ledger.addPut(b.proof, e, &b.meter.size)
+		b.prover.addPut(b.proof, e, &b.meter.size)
 	}
 }
 
 // canSendValue reports whether a proof of the given size has capacity for the value of e.
-func (l *Ledger) canSendValue(e *Entry, size *EvidenceSize) bool {
-	isFull := l.opts.thresholds.IsReached("ledger.maxProofValueBytes", size.ValueBytes, maxProofValueBytes)
+func (pr *Prover) canSendValue(e *ledger.Entry, size *EvidenceSize) bool {
+	isFull := pr.ledger.Thresholds().IsReached("prove.maxProofValueBytes", size.ValueBytes, maxProofValueBytes)
 	return e.ValueSize < largeProofValue && !isFull
 }
 
 // addPut adds e to the puts of p and its value to size, unless e is a delete or the value exceeds a limit.
-func (l *Ledger) addPut(p *StateProof, e *Entry, size *EvidenceSize) {
-	if e.Op == tlog.OpPut && uint64(len(e.Value)) == e.ValueSize && l.canSendValue(e, size) {
+func (pr *Prover) addPut(p *StateProof, e *ledger.Entry, size *EvidenceSize) {
+	if e.Op == tlog.OpPut && uint64(len(e.Value)) == e.ValueSize && pr.canSendValue(e, size) {
 		p.Puts, size.ValueBytes = append(p.Puts, *e), size.ValueBytes+len(e.Value)
 	}
 }
 
 // addListed is like addPut for a result of a range or a history, and also adds its batch.
-func (b *stateProver) addListed(e *Entry) {
+func (b *stateProver) addListed(e *ledger.Entry) {
 	b.addPut(e)
 	if b.Values {
 		b.proof.addBatch(e)
 	}
 }
 
-func (p *StateProof) addBatch(e *Entry) {
+func (p *StateProof) addBatch(e *ledger.Entry) {
 	if e.Batch.Count > 0 {
 		p.Batches = append(p.Batches, stateproof.Run{First: e.Batch.FirstSeq, End: e.Batch.End()})
 	}
@@ -309,28 +310,28 @@ func (p *StateProof) addBatch(e *Entry) {
 
 // addRecords adds the records that the part of x names to the entries, unless the client holds them.
 func (p *StateProof) addRecords(x *excerpt, held *stateproof.Held) {
-	if r := x.record; !held.Has(r.seq) {
-		p.Entries = append(p.Entries, stateproof.Entry{Record: r.record, Descriptor: r.descriptor})
+	if r := x.Record; !held.Has(r.Seq) {
+		p.Entries = append(p.Entries, stateproof.Entry{Record: r.Canonical, Descriptor: r.Descriptor})
 	}
-	if len(x.blocks) > 0 && !held.Has(x.filter.record.seq) {
-		p.Entries = append(p.Entries, stateproof.Entry{Record: x.filter.record.record})
+	if len(x.blocks) > 0 && !held.Has(x.filter.Record().Seq) {
+		p.Entries = append(p.Entries, stateproof.Entry{Record: x.filter.Record().Canonical})
 	}
 }
 
 // completeState is like completeProof, and also sets p.LastLeaf.
-func (pr *prover) completeState(p *StateProof, held *stateproof.Held, signed *sign.Signed) error {
+func (pr *Prover) completeState(p *StateProof, held *stateproof.Held, signed *sign.Signed) error {
 	pr.setLastLeaf(p)
 	return pr.completeProof(p, held, signed)
 }
 
 // completeProof sorts the lists of p and removes their duplicates. It then proves the entries and the
 // consistency with the client's pin.
-func (pr *prover) completeProof(p *StateProof, held *stateproof.Held, signed *sign.Signed) (err error) {
-	slices.SortFunc(p.Puts, func(x, y Entry) int { return cmp.Compare(x.Seq, y.Seq) })
-	p.Puts = slices.CompactFunc(p.Puts, func(x, y Entry) bool { return x.Seq == y.Seq })
+func (pr *Prover) completeProof(p *StateProof, held *stateproof.Held, signed *sign.Signed) (err error) {
+	slices.SortFunc(p.Puts, func(x, y ledger.Entry) int { return cmp.Compare(x.Seq, y.Seq) })
+	p.Puts = slices.CompactFunc(p.Puts, func(x, y ledger.Entry) bool { return x.Seq == y.Seq })
 	slices.SortFunc(p.Batches, func(x, y stateproof.Run) int { return cmp.Compare(x.First, y.First) })
 	p.Batches = slices.Compact(p.Batches)
-	tree := pr.tree.Load()
+	tree := pr.ledger.Tree()
 	if len(p.Entries) > 0 {
 		if err := pr.proveEntries(tree, &p.Proof, signed); err != nil {
 			return err
@@ -344,7 +345,7 @@ func (pr *prover) completeProof(p *StateProof, held *stateproof.Held, signed *si
 	return nil
 }
 
-func (pr *prover) setLastLeaf(p *StateProof) {
+func (pr *Prover) setLastLeaf(p *StateProof) {
 	var leaf [1]merkle.Hash
 	if p.Size > 0 && pr.ledger.ReadLeaves(p.Size-1, leaf[:]) == nil { // one unreadable entry must not fail a read of others
 		p.LastLeaf = leaf[0]
@@ -352,21 +353,21 @@ func (pr *prover) setLastLeaf(p *StateProof) {
 }
 
 // proveEntries sorts the entries of p, adds their multi-proof, and verifies it.
-func (pr *prover) proveEntries(tree *tlog.Tree, p *stateproof.Proof, signed *sign.Signed) (err error) {
+func (pr *Prover) proveEntries(tree *tlog.Tree, p *stateproof.Proof, signed *sign.Signed) (err error) {
 	slices.SortFunc(p.Entries, func(x, y stateproof.Entry) int { return cmp.Compare(seqOfRecord(x.Record), seqOfRecord(y.Record)) })
 	p.Entries = slices.CompactFunc(p.Entries, func(x, y stateproof.Entry) bool { return bytes.Equal(x.Record, y.Record) })
 	seqs, leaves := make([]uint64, len(p.Entries)), make([]merkle.Hash, len(p.Entries))
 	for i, e := range p.Entries {
 		seqs[i], leaves[i] = seqOfRecord(e.Record), merkle.LeafHash(e.Record)
 	}
-	if err := pr.ledger.loadThinTiles(seqs); err != nil {
+	if err := pr.ledger.LoadTiles(seqs); err != nil {
 		return err
 	}
 	if p.Hashes, err = tree.MultiProof(seqs, signed.Size, pr.ledger); err != nil {
 		return err
 	}
 	if err := merkle.VerifyMulti(leaves, seqs, signed.Size, p.Hashes, signed.Root); err != nil {
-		return &vfs.CorruptError{File: pr.segments.dir.segmentDir(), Reason: fmt.Sprintf("ledger tree from entry %d: %v", seqs[0], err)}
+		return pr.ledger.CorruptTreeError(fmt.Sprintf("ledger tree from entry %d: %v", seqs[0], err))
 	}
 	return nil
 }

@@ -1,4 +1,4 @@
-package ledger
+package prove
 
 import (
 	"bytes"
@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/ledger"
 )
 
 // maxStateLeafBytes limits the leaves of a state proof. Unlike ranges, keys cannot be left to a later
@@ -79,15 +80,15 @@ func (b *stateProver) proveParts() error {
 			return err
 		}
 	}
-	p, s := b.proof, b.ledger.segments
+	p := b.proof
 	p.Parts = make([]stateproof.Part, len(b.parts))
 	for _, x := range b.parts {
 		p.addRecords(&x.excerpt, &b.Held)
 	}
-	return s.forEach(len(b.parts), b.chain[len(b.chain)-len(b.parts):].hasCold(), func(i int) (err error) {
+	return b.ledger.ForEach(len(b.parts), b.chain[len(b.chain)-len(b.parts):].hasCold(), func(i int) (err error) {
 		x := b.parts[i]
 		step := func() error { return b.meter.step(x) }
-		if _, err = x.showPositions(s, x.keys, p.Size-1, func(Entry) error { return nil }, step); err == nil {
+		if _, err = x.showPositions(b.ledger, x.keys, p.Size-1, func(ledger.Entry) error { return nil }, step); err == nil {
 			err = step() // counts the filter blocks
 		}
 		if err != nil {
@@ -104,7 +105,7 @@ func (b *stateProver) locateKeys() error {
 		return nil
 	}
 	slices.SortFunc(b.pending, bytes.Compare)
-	newest, err := b.ledger.segments.locateKeys(b.chain, slices.CompactFunc(b.pending, bytes.Equal), b.proof.Size-1,
+	newest, err := b.prover.locateKeys(b.chain, slices.CompactFunc(b.pending, bytes.Equal), b.proof.Size-1,
 		func(i int) *excerpt { return &b.part(len(b.chain) - 1 - i).excerpt })
 	for _, e := range newest {
 		if e != nil {
@@ -138,7 +139,7 @@ func (b *stateProver) showHistory(h stateproof.History) error {
 
 		// Search the group's links concurrently, and then show them newest first.
 		ordinals, isExcluded := make([]uint64, len(group)), make([]bool, len(group)) // newest link first
-		if err := b.ledger.segments.forEach(len(group), group.hasCold(), func(i int) (err error) {
+		if err := b.ledger.ForEach(len(group), group.hasCold(), func(i int) (err error) {
 			t := &group[len(group)-1-i]
 			isExcluded[i] = t.excludes(&digest)
 			if !isExcluded[i] {
@@ -171,7 +172,7 @@ func (b *stateProver) showHistory(h stateproof.History) error {
 		}
 
 		depth += width
-		width = nextSearchWidth(width, leftBefore-left, left)
+		width = ledger.NextSearchWidth(width, leftBefore-left, left)
 	}
 	return nil
 }

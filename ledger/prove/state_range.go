@@ -1,4 +1,4 @@
-package ledger
+package prove
 
 import (
 	"bytes"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/storage/system"
+	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -17,14 +18,14 @@ func (b *stateProver) clientSpan(s stateproof.Span) (start, end []byte) {
 	if len(s.End) == 0 {
 		s.End = nil
 	}
-	return b.ledger.withoutIndexes(s.Start, s.End)
+	return b.prover.withoutIndexes(s.Start, s.End)
 }
 
 // A spanWalk visits the keys of a range in the tail and in all links, in either direction.
 type spanWalk struct {
 	start, end []byte
 	isReverse  bool
-	tail       []*Entry // the versions that remain, in the order of the walk, and newest first
+	tail       []*ledger.Entry // the versions that remain, in the order of the walk, and newest first
 	cursors    []keyCursor
 }
 
@@ -66,11 +67,11 @@ func (b *stateProver) beginWalk(r stateproof.Range) (*spanWalk, error) {
 			w.tail = append(w.tail, e)
 		}
 	}
-	slices.SortStableFunc(w.tail, func(x, y *Entry) int { return w.compare(x.Key, y.Key) })
+	slices.SortStableFunc(w.tail, func(x, y *ledger.Entry) int { return w.compare(x.Key, y.Key) })
 	for i := range w.cursors {
 		w.cursors[i] = keyCursor{statePart: b.part(i), isReverse: r.Reverse}
 	}
-	return w, b.ledger.segments.forEach(len(b.chain), b.chain.hasCold(), func(i int) error {
+	return w, b.ledger.ForEach(len(b.chain), b.chain.hasCold(), func(i int) error {
 		c := &w.cursors[i]
 		return cmp.Or(c.begin(w.start, w.end), b.meter.step(c.statePart))
 	})
@@ -106,7 +107,7 @@ func (w *spanWalk) nextKey() (key []byte) {
 
 // showKey moves past the next key. It returns the key's newest version among the first size entries,
 // or the zero Entry.
-func (w *spanWalk) showKey(key []byte, size uint64, meter *stateMeter) (newest Entry, _ error) {
+func (w *spanWalk) showKey(key []byte, size uint64, meter *stateMeter) (newest ledger.Entry, _ error) {
 	for ; len(w.tail) > 0 && bytes.Equal(w.tail[0].Key, key); w.tail = w.tail[1:] {
 		if newest.Key == nil {
 			newest = *w.tail[0]
@@ -137,8 +138,8 @@ func (w *spanWalk) coldGaps() (n int) {
 type keyCursor struct {
 	*statePart
 	isReverse bool
-	at        uint64 // the ordinal of head
-	head      Entry  // the nearest version of the next key; zero if there is none
+	at        uint64       // the ordinal of head
+	head      ledger.Entry // the nearest version of the next key; zero if there is none
 	coldGaps  int
 }
 
@@ -164,7 +165,7 @@ func (c *keyCursor) begin(start, end []byte) (err error) {
 
 // moveTo sets the head. The ordinal can be beyond either end of the link, where it wraps around.
 func (c *keyCursor) moveTo(ordinal uint64) error {
-	c.at, c.head = ordinal, (Entry{})
+	c.at, c.head = ordinal, (ledger.Entry{})
 	if ordinal >= c.Entries {
 		return nil
 	}
@@ -184,7 +185,7 @@ func (c *keyCursor) advance() error {
 
 // passKey moves past the versions of the head's key. It returns the newest one among the first size
 // entries, or the zero Entry. It searches for the end of many versions, and leaves gaps between them.
-func (c *keyCursor) passKey(size uint64) (newest Entry, err error) {
+func (c *keyCursor) passKey(size uint64) (newest ledger.Entry, err error) {
 	key := c.head.Key
 	for n := 0; err == nil && bytes.Equal(c.head.Key, key); n++ {
 		if c.head.Seq < size && (newest.Key == nil || c.isReverse) {
@@ -199,9 +200,9 @@ func (c *keyCursor) passKey(size uint64) (newest Entry, err error) {
 }
 
 // skipKey is like passKey, but shows only the last version, and the newest one with its predecessor.
-func (c *keyCursor) skipKey(size uint64) (newest Entry, _ error) {
+func (c *keyCursor) skipKey(size uint64) (newest ledger.Entry, _ error) {
 	key := c.head.Key
-	if c.isCold() {
+	if c.IsCold() {
 		c.coldGaps++
 	}
 	ordinal, err := c.search(key, size-1)
@@ -226,7 +227,7 @@ func (c *keyCursor) skipKey(size uint64) (newest Entry, _ error) {
 	}
 	// Moving back would make the cursor pass the same keys again.
 	if (c.isReverse && ordinal > c.at) || (!c.isReverse && ordinal < c.at) {
-		return newest, c.corruptError(fmt.Sprintf("the index is inconsistent with entry %d", c.head.Seq))
+		return newest, c.CorruptError(fmt.Sprintf("the index is inconsistent with entry %d", c.head.Seq))
 	}
 	if err := c.moveTo(ordinal); err != nil {
 		return newest, err

@@ -9,6 +9,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/ledger/prove"
 	"github.com/scribe-ledger/scribe/tlog"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -45,7 +46,7 @@ func TestCompact(t *testing.T) {
 		t.Fatalf("again: %+v, %v", r, err)
 	}
 	for i := range 7 {
-		if _, err := n.Ledger().Prove(fmt.Append(nil, i), ledger.Selector{}, nil); err != nil {
+		if _, err := prove.New(n.Ledger()).Prove(fmt.Append(nil, i), ledger.Selector{}, nil); err != nil {
 			t.Fatal(err)
 		}
 	}

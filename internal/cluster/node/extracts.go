@@ -18,7 +18,7 @@ const (
 	extractTimeout     = 10 * time.Second
 )
 
-// RecordExtract implements ledger.ExtractRecorder. Concurrent calls share a write and its pads.
+// RecordExtract implements prove.ExtractRecorder. Concurrent calls share a write and its pads.
 func (n *Node) RecordExtract(ctx context.Context, x *stateproof.Extract, pads int) (uint64, error) {
 	rand.Read(x.Nonce[:])
 	group, i := n.extractRecorder.join(x.Key(), pads)

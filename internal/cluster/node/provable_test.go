@@ -11,6 +11,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/ledger/prove"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -30,7 +31,7 @@ func TestProvable(t *testing.T) {
 		if err := n.Provable(ctx, []byte(key), []byte(key+"\x00"), size); err != nil {
 			t.Fatal(err)
 		}
-		p, err := n.Ledger().ProveLatest([]byte(key), ledger.LatestOptions{}, nil)
+		p, err := prove.New(n.Ledger()).ProveLatest([]byte(key), prove.LatestOptions{}, nil)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -7,16 +7,17 @@ import (
 	"github.com/scribe-ledger/scribe/internal/admin/backup"
 	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
-	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/server/capability"
 	"github.com/scribe-ledger/scribe/internal/server/feed"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/prove"
 )
 
 // Backend is the HTTP backend of an open node. It combines the node's writes and barriers with its
 // ledger's reads.
 type Backend struct {
 	httpapi.Reader
+	*prove.Prover
 	*node.Node
 	ledger *ledger.Ledger // the node's, possibly with a gate
 }
@@ -45,10 +46,15 @@ var (
 )
 
 // NewBackend returns the backend of n.
-func NewBackend(n *node.Node) Backend { return Backend{n.Ledger(), n, n.Ledger()} }
+func NewBackend(n *node.Node) Backend {
+	return Backend{n.Ledger(), prove.New(n.Ledger()), n, n.Ledger()}
+}
 
 // Ledger returns the ledger through which b reads.
 func (b Backend) Ledger() *ledger.Ledger { return b.ledger }
+
+// Extracts implements httpapi.Extractor.
+func (b Backend) Extracts() *prove.Prover { return b.Prover }
 
 // WithGate implements capability.Gateable.
 func (b Backend) WithGate(gate quota.Gate) any { return b.Gated(gate) }
@@ -56,22 +62,7 @@ func (b Backend) WithGate(gate quota.Gate) any { return b.Gated(gate) }
 // Gated is WithGate for the types that embed a Backend.
 func (b Backend) Gated(gate quota.Gate) Backend {
 	gated := b.ledger.WithGate(gate)
-	return Backend{gated, b.Node, gated}
-}
-
-// ProveState implements httpapi.StateProver.
-func (b Backend) ProveState(opts ledger.StateProofOptions, cover ledger.Cover) (*ledger.StateProof, error) {
-	return b.Ledger().ProveState(opts, cover)
-}
-
-// ProveAnswer implements httpapi.AnswerProver.
-func (b Backend) ProveAnswer(opts ledger.AnswerOptions, cover ledger.Cover) (*ledger.Answer, error) {
-	return b.Ledger().ProveAnswer(opts, cover)
-}
-
-// ProveIndexState implements httpapi.StateProver.
-func (b Backend) ProveIndexState(opts ledger.IndexProofOptions, held stateproof.Held, cover ledger.Cover) (*ledger.StateProof, error) {
-	return b.Ledger().ProveIndexState(opts, held, cover)
+	return Backend{gated, b.Through(gated), b.Node, gated}
 }
 
 // OpenSnapshot implements httpapi.Snapshots.

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
-	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/prove"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -15,10 +15,10 @@ func (e *publication) coveringCheckpoint(uint64) (sign.Signed, error) {
 	return e.signedCheckpoint(), nil
 }
 
-// ProveLatest is like Ledger.ProveLatest, using the published checkpoint.
-func (a *Archive) ProveLatest(key []byte, opts ledger.LatestOptions, _ ledger.Cover) (*ledger.LatestProof, error) {
-	return readCurrent(a, func(e *publication) (*ledger.LatestProof, error) {
-		return e.ledger.ProveLatest(key, opts, e.coveringCheckpoint)
+// ProveLatest is like Prover.ProveLatest, using the published checkpoint.
+func (a *Archive) ProveLatest(key []byte, opts prove.LatestOptions, _ prove.Cover) (*prove.LatestProof, error) {
+	return readCurrent(a, func(e *publication) (*prove.LatestProof, error) {
+		return e.prover.ProveLatest(key, opts, e.coveringCheckpoint)
 	})
 }
 
@@ -30,45 +30,45 @@ func (e *publication) requireSigned(seq uint64) (sign.Signed, error) {
 	return e.coveringCheckpoint(seq)
 }
 
-// ProveState is like Ledger.ProveState, using the published checkpoint, which must be signed.
-func (a *Archive) ProveState(opts ledger.StateProofOptions, _ ledger.Cover) (*ledger.StateProof, error) {
-	return readCurrent(a, func(e *publication) (*ledger.StateProof, error) {
-		return e.ledger.ProveState(opts, e.requireSigned)
+// ProveState is like Prover.ProveState, using the published checkpoint, which must be signed.
+func (a *Archive) ProveState(opts prove.StateProofOptions, _ prove.Cover) (*prove.StateProof, error) {
+	return readCurrent(a, func(e *publication) (*prove.StateProof, error) {
+		return e.prover.ProveState(opts, e.requireSigned)
 	})
 }
 
-// ProveIndexState is like Ledger.ProveIndexState, using the published checkpoint, which must be signed.
-func (a *Archive) ProveIndexState(opts ledger.IndexProofOptions, held stateproof.Held, _ ledger.Cover) (*ledger.StateProof, error) {
-	return readCurrent(a, func(e *publication) (*ledger.StateProof, error) {
-		return e.ledger.ProveIndexState(opts, held, e.requireSigned)
+// ProveIndexState is like Prover.ProveIndexState, using the published checkpoint, which must be signed.
+func (a *Archive) ProveIndexState(opts prove.IndexProofOptions, held stateproof.Held, _ prove.Cover) (*prove.StateProof, error) {
+	return readCurrent(a, func(e *publication) (*prove.StateProof, error) {
+		return e.prover.ProveIndexState(opts, held, e.requireSigned)
 	})
 }
 
-// ProveRange is like Ledger.ProveRange, using the published checkpoint.
-func (a *Archive) ProveRange(opts ledger.RangeProofOptions, _ ledger.Cover) (*ledger.RangeProof, error) {
-	return readCurrent(a, func(e *publication) (*ledger.RangeProof, error) {
-		return e.ledger.ProveRange(opts, e.coveringCheckpoint)
+// ProveRange is like Prover.ProveRange, using the published checkpoint.
+func (a *Archive) ProveRange(opts prove.RangeProofOptions, _ prove.Cover) (*prove.RangeProof, error) {
+	return readCurrent(a, func(e *publication) (*prove.RangeProof, error) {
+		return e.prover.ProveRange(opts, e.coveringCheckpoint)
 	})
 }
 
-// ProveHistory is like Ledger.ProveHistory, using the published checkpoint.
-func (a *Archive) ProveHistory(key []byte, opts ledger.HistoryProofOptions, _ ledger.Cover) (*ledger.RangeProof, error) {
-	return readCurrent(a, func(e *publication) (*ledger.RangeProof, error) {
-		return e.ledger.ProveHistory(key, opts, e.coveringCheckpoint)
+// ProveHistory is like Prover.ProveHistory, using the published checkpoint.
+func (a *Archive) ProveHistory(key []byte, opts prove.HistoryProofOptions, _ prove.Cover) (*prove.RangeProof, error) {
+	return readCurrent(a, func(e *publication) (*prove.RangeProof, error) {
+		return e.prover.ProveHistory(key, opts, e.coveringCheckpoint)
 	})
 }
 
-// ProveEvidence is like Ledger.ProveEvidence, using the published checkpoint.
-func (a *Archive) ProveEvidence(opts ledger.EvidenceOptions, _ ledger.Cover) (*ledger.Evidence, error) {
-	return readCurrent(a, func(e *publication) (*ledger.Evidence, error) {
-		return e.ledger.ProveEvidence(opts, e.coveringCheckpoint)
+// ProveEvidence is like Prover.ProveEvidence, using the published checkpoint.
+func (a *Archive) ProveEvidence(opts prove.EvidenceOptions, _ prove.Cover) (*prove.Evidence, error) {
+	return readCurrent(a, func(e *publication) (*prove.Evidence, error) {
+		return e.prover.ProveEvidence(opts, e.coveringCheckpoint)
 	})
 }
 
-// ProveIndex is like Ledger.ProveIndex, using the published checkpoint.
-func (a *Archive) ProveIndex(opts ledger.IndexProofOptions, _ ledger.Cover) (*ledger.IndexProof, error) {
-	return readCurrent(a, func(e *publication) (*ledger.IndexProof, error) {
-		return e.ledger.ProveIndex(opts, e.coveringCheckpoint)
+// ProveIndex is like Prover.ProveIndex, using the published checkpoint.
+func (a *Archive) ProveIndex(opts prove.IndexProofOptions, _ prove.Cover) (*prove.IndexProof, error) {
+	return readCurrent(a, func(e *publication) (*prove.IndexProof, error) {
+		return e.prover.ProveIndex(opts, e.coveringCheckpoint)
 	})
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/ledger/prove"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -70,6 +71,7 @@ func (a *Archive) withGate(e *publication) *publication {
 	}
 	gated := *e
 	gated.ledger = e.ledger.WithGate(a.gate)
+	gated.prover = e.prover.Through(gated.ledger)
 	a.gated.Store(&gated)
 	return &gated
 }
@@ -204,14 +206,14 @@ func (a *Archive) SeqAtTime(t int64) (uint64, error) {
 	return readCurrent(a, func(e *publication) (uint64, error) { return e.ledger.SeqAtTime(t) })
 }
 
-// Prove is like Ledger.Prove. A nil cover selects the published checkpoint.
-func (a *Archive) Prove(key []byte, sel ledger.Selector, cover ledger.Cover) (*ledger.Proof, error) {
-	return readCurrent(a, func(e *publication) (*ledger.Proof, error) {
+// Prove is like Prover.Prove. A nil cover selects the published checkpoint.
+func (a *Archive) Prove(key []byte, sel ledger.Selector, cover prove.Cover) (*prove.Proof, error) {
+	return readCurrent(a, func(e *publication) (*prove.Proof, error) {
 		under := cover
 		if under == nil {
 			under = func(uint64) (sign.Signed, error) { return e.signedCheckpoint(), nil }
 		}
-		return e.ledger.Prove(key, sel, under)
+		return e.prover.Prove(key, sel, under)
 	})
 }
 

@@ -6,6 +6,7 @@ import (
 	"path"
 
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/prove"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tier"
@@ -19,6 +20,7 @@ import (
 type publication struct {
 	*archive.Published
 	ledger  *ledger.Ledger
+	prover  *prove.Prover
 	signing *sign.State // see Archive.Signing
 	regions bool        // the ledger has regions, and therefore signed timestamps
 }
@@ -69,6 +71,7 @@ func (a *Archive) openPublication(ctx context.Context, latest archive.Latest, be
 	if e.ledger, err = a.openLedger(p, before); err != nil {
 		return nil, fmt.Errorf("open %s: %w", p.Name, err)
 	}
+	e.prover = prove.New(e.ledger)
 	e.signing = e.signingState()
 	if err = e.verifyRoot(); err == nil && before != nil {
 		err = e.checkExtends(before)

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/prove"
 )
 
 // The checks in this file assert that an answer that is called complete equals the oracle's.
@@ -146,7 +146,7 @@ func (w *world) checkAnswer(read string, got []result, coverage client.IndexCove
 		}
 		omitted = slices.Delete(omitted, i, i+1)
 	}
-	if isCapped := coverage.Uncovered >= ledger.MaxUncovered; !isCapped && (!coverage.Exact || uint64(len(omitted)) > coverage.Uncovered) {
+	if isCapped := coverage.Uncovered >= prove.MaxUncovered; !isCapped && (!coverage.Exact || uint64(len(omitted)) > coverage.Uncovered) {
 		w.t.Fatalf("%s: the answer has the coverage %+v, but omits %v", read, coverage, omitted)
 	}
 	if coverage.OnlyErased && slices.ContainsFunc(omitted, func(r result) bool { return !r.isErased }) {

@@ -13,7 +13,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/admin/backup"
 	"github.com/scribe-ledger/scribe/internal/admin/bulk"
 	"github.com/scribe-ledger/scribe/internal/base/threshold"
-	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/prove"
 )
 
 // The tests in this file cross the thresholds that the seeds do not reach, because those need data
@@ -133,7 +133,7 @@ func TestEncryptedPutsAreProvenInSeveralRequests(t *testing.T) {
 }
 
 func TestAnswerCoversManyUnsignedChanges(t *testing.T) {
-	withThresholds(t, map[string]int{"ledger.maxExaminedChanges": 3}, func(w *world) {
+	withThresholds(t, map[string]int{"prove.maxExaminedChanges": 3}, func(w *world) {
 		w.collect(w.tenant.Range(w.ctx, client.RangeOptions{Prefix: "t/a"})) // The tenant learns its prefixes.
 		for _, n := range []int{2, 10} {
 			keys := w.writeEach(n, func(i int) client.BatchOp { return putOf(i, "v") })
@@ -176,7 +176,7 @@ func TestTenantWatchFindsALateErasedValue(t *testing.T) {
 }
 
 func TestValuesExceedOneProof(t *testing.T) {
-	withThresholds(t, map[string]int{"ledger.maxProofValueBytes": 1000}, func(w *world) {
+	withThresholds(t, map[string]int{"prove.maxProofValueBytes": 1000}, func(w *world) {
 		w.addNumberIndex("t/a")
 		valueOf := func(i int) string { return fmt.Sprintf(`{"n":1,"text":"%0200d"}`, i) }
 		var want []result
@@ -219,7 +219,7 @@ func TestQueryHasManyLargeValues(t *testing.T) {
 }
 
 func TestLongKeysExceedOneTail(t *testing.T) {
-	withThresholds(t, map[string]int{"ledger.maxTailBytes": 2000}, func(w *world) {
+	withThresholds(t, map[string]int{"prove.maxTailBytes": 2000}, func(w *world) {
 		w.seal()
 		keys := w.writeEach(5, func(i int) client.BatchOp {
 			op := putOf(i, "v")
@@ -250,7 +250,7 @@ func TestQueryContinuesAfterEmptyPages(t *testing.T) {
 
 // The one uncovered document follows more superseded ones than a query examines.
 func TestUncoveredDocumentBeyondTheExaminedOnes(t *testing.T) {
-	const superseded = ledger.MaxUncoveredWork
+	const superseded = prove.MaxUncoveredWork
 	withThresholds(t, nil, func(w *world) {
 		w.addNumberIndex("t/a")
 		w.writeEach(superseded, func(i int) client.BatchOp { return putOf(i, "not JSON") })

@@ -141,6 +141,7 @@ var layers = []map[string]string{
 			plaintext raft sign subject timeline tlog vfs wire`,
 		"internal/server/capability": "access ledger quota retention sign subject",
 		"internal/server/feed":       "access index ledger",
+		"ledger/prove":               "erasure index ledger merkle sign sstable stateproof system threshold tlog",
 		"tier": `archive condition humanize keyindex ledger manifest merkle metricset nodeapi
 			objstore ownership quota raft segfile sstable threshold tlog vfs wire`,
 	},
@@ -159,7 +160,7 @@ var layers = []map[string]string{
 	},
 	{
 		"httpapi": `access admission capability checklist clock command condition cosig diag erasure evidence failover feed httpserver jsonenc jsonfilter listwire logflow
-			identity index integer ledger manifest merkle metricset nodeapi objstore percent position privacy quota readlog request retention runbook sign stateproof subject system threshold timeline tlog trust vfs`,
+			identity index integer ledger manifest merkle metricset nodeapi objstore percent position privacy prove quota readlog request retention runbook sign stateproof subject system threshold timeline tlog trust vfs`,
 		"internal/admin/audit": `access archive command erasure identity index manifest merkle objstore
 			segfile sign sstable stateproof system tlog trust userfile vfs wire`,
 		"internal/admin/auditfeed": "client merkle sstable tlog",
@@ -176,7 +177,7 @@ var layers = []map[string]string{
 		"internal/admin/migrate":   "access client dial history humanize spool system tlog",
 		"internal/admin/reconcile": "access client command erasure index integer manifest merkle percent recovery system tlog transfer userfile",
 		"internal/storage/readonly": `access archive clock condition erasure index ledger merkle metricset
-			nodeapi objstore quota raft sign stateproof subject tier tlog vfs`,
+			nodeapi objstore prove quota raft sign stateproof subject tier tlog vfs`,
 	},
 	{
 		"internal/server/gateway": "calljson client erasure httpapi httpserver humanize logflow position tlog",
@@ -189,7 +190,7 @@ var layers = []map[string]string{
 		"internal/cluster/lifecycle": `archive backup config datadir discovery failover identity keybackup node objstore ownership recovery
 			tier vfs wal`,
 		"internal/server/wiring": `backup capability config datadir diag diskspace failover feed httpapi identity ledger masterkey membership node
-			objstore quota regions segfile sign signer stateproof subject tier tlog trust vfs wal`,
+			objstore prove quota regions segfile sign signer subject tier tlog trust vfs wal`,
 	},
 	{
 		"embedded": `backup checklist client condition config folder httpapi httpserver identity keybackup manifest masterkey node nodeapi objstore quota raft recovery
@@ -205,7 +206,7 @@ var layers = []map[string]string{
 		"cmd/scribe-demo":    "client diag",
 		"cmd/scribe-node": `access archive awskms backoff backup bootstrap capability certs client clock
 			condition config console datadir diag dial discovery diskspace doctor erasure failover feed httpapi httpserver humanize identity index ledger
-			lifecycle logflow masterkey merkle node nodeapi objopen objstore quota raft readlog readonly recovery
+			lifecycle logflow masterkey merkle node nodeapi objopen objstore prove quota raft readlog readonly recovery
 			plaintext reload sign signer socket subject tier tracing transport vfs wiring witness`,
 	},
 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/prove"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -331,7 +332,7 @@ func (r *reader) checkProof(seq uint64) error {
 	if want.Op == tlog.OpSegment {
 		return nil
 	}
-	p, err := r.l.Prove(want.Key, ledger.Selector{Kind: ledger.BySeq, Seq: seq}, nil)
+	p, err := prove.New(r.l).Prove(want.Key, ledger.Selector{Kind: ledger.BySeq, Seq: seq}, nil)
 	if err != nil {
 		return err
 	}

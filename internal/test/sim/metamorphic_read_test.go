@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/prove"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -187,7 +188,7 @@ func (a *response) walk(it ledger.Iterator, limit int) error {
 }
 
 func (s *subject) prove(a *response, key []byte, sel ledger.Selector) error {
-	p, err := s.stack.Ledger().Prove(key, sel, nil)
+	p, err := prove.New(s.stack.Ledger()).Prove(key, sel, nil)
 	if err != nil {
 		return a.addError(err)
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
+	"github.com/scribe-ledger/scribe/ledger/prove"
 )
 
 // Watchers and the operator's commands use the production client and HTTP API, so they need
@@ -151,7 +152,7 @@ func (p *process) api() *httpapi.API {
 		p.server = s
 	}
 	if b := p.server.backend; b == nil || b.Node != p.Node {
-		p.server.backend = &backend{p.Ledger(), p.Node, p.rejoin}
+		p.server.backend = &backend{p.Ledger(), prove.New(p.Ledger()), p.Node, p.rejoin}
 	}
 	return p.server.api
 }
@@ -160,6 +161,7 @@ func (p *process) api() *httpapi.API {
 // caller's next slot.
 type backend struct {
 	httpapi.Reader
+	httpapi.Prover
 	*node.Node
 	rejoin *recovery.RejoinService
 }
