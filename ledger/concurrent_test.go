@@ -244,7 +244,7 @@ func readEntries(l *Ledger, n uint64) error {
 }
 
 func readProof(l *Ledger, n uint64) error {
-	_, err := ProveEntry(l, keyOf(n), Selector{})
+	p, err := ProveEntry(l, keyOf(n), Selector{})
 	if errors.As(err, new(*NotFoundError)) {
 		return nil
 	}
@@ -252,14 +252,13 @@ func readProof(l *Ledger, n uint64) error {
 		return err
 	}
 
-	size, root := l.Root()
-	from := n % (size + 1)
-	old, now, proof, err := l.Consistency(from, size)
+	from := n % (p.TreeSize + 1)
+	old, now, proof, err := l.Consistency(from, p.TreeSize)
 	if err != nil {
 		return err
 	}
-	if now != root {
-		return fmt.Errorf("two roots of %d entries", size)
+	if now != p.Root {
+		return fmt.Errorf("two roots of %d entries", p.TreeSize)
 	}
-	return merkle.VerifyConsistency(from, size, old, now, proof)
+	return merkle.VerifyConsistency(from, p.TreeSize, old, now, proof)
 }

@@ -19,8 +19,15 @@ var (
 	// CheckProofs compares random proofs of each kind with the model.
 	CheckProofs func(*Machine, *rapid.T)
 	// ProveEntry verifies and returns the proof of a key's version.
-	ProveEntry func(l *Ledger, key []byte, sel Selector) (proof any, _ error)
+	ProveEntry func(l *Ledger, key []byte, sel Selector) (CheckedProof, error)
 )
+
+// A CheckedProof is a valid proof of an entry, and the tree that it leads to.
+type CheckedProof struct {
+	Proof    any
+	TreeSize uint64
+	Root     merkle.Hash
+}
 
 type (
 	Machine      = machine

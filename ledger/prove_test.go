@@ -36,19 +36,20 @@ func checkProofs(m *ledger.Machine, t *rapid.T) {
 	x.proveState(t)
 }
 
-func proveEntry(l *ledger.Ledger, key []byte, sel ledger.Selector) (any, error) {
+func proveEntry(l *ledger.Ledger, key []byte, sel ledger.Selector) (ledger.CheckedProof, error) {
 	p, err := prove.New(l).Prove(key, sel, nil)
 	if err != nil {
-		return nil, err
+		return ledger.CheckedProof{}, err
 	}
 
+	checked := ledger.CheckedProof{Proof: p, TreeSize: p.TreeSize, Root: p.Root}
 	if err := merkle.VerifyInclusion(p.Leaf, p.Entry.Seq, p.TreeSize, p.Inclusion, p.Root); err != nil {
-		return nil, err
+		return checked, err
 	}
 	if g := p.Segment; g != nil {
-		return p, merkle.VerifyInclusion(p.Leaf, g.Ordinal, g.Entries, g.Inclusion, g.Root)
+		return checked, merkle.VerifyInclusion(p.Leaf, g.Ordinal, g.Entries, g.Inclusion, g.Root)
 	}
-	return p, nil
+	return checked, nil
 }
 
 func (x proofChecker) prove(t *rapid.T) {
