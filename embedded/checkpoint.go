@@ -8,7 +8,6 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/condition"
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/sign"
 )
@@ -63,13 +62,6 @@ func requestCheckpoint(n *node.Node) (none sign.Signed, _ error) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), stallTimeout)
 	defer cancel()
-	if n.Ledger().NextSeq() == 0 && n.FeatureLevel() < identity.Level {
-		// The first start was interrupted, so the node no longer counts the ledger as new and does
-		// not raise its feature level by itself.
-		if err := n.ConfirmUpgrade(ctx); err != nil {
-			return none, err
-		}
-	}
 	return n.Covering(ctx, n.Ledger().NextSeq())
 }
 

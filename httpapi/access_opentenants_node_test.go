@@ -80,12 +80,10 @@ func TestOpenTenantsLimitEveryWrite(t *testing.T) {
 }
 
 func TestOpenTenantsOption(t *testing.T) {
-	admin := startNode(t, beforeUpgrade).as("root", "admin", "")
+	admin := startNode(t).as("root", "admin", "")
 	addKey := func(fields string) string {
 		return `POST /v1/admin/keys {"name":"app","secret_sha256":"` + strings.Repeat("a", 64) + `",` + fields + `}`
 	}
-	admin.want(400, addKey(`"role":"writer"`+openTenants)).has("open_tenants", "level 8")
-	admin.upgrade()
 	admin.want(400, addKey(`"role":"reader"`+openTenants)).has("role writer")
 	admin.want(400, addKey(`"tenant":"acme"`+openTenants)).has("without a tenant")
 

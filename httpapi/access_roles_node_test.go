@@ -7,9 +7,6 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/httpapi"
-	"github.com/scribe-ledger/scribe/internal/cluster/node"
-	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
@@ -167,19 +164,5 @@ func TestJobRolesCoverTheWholeLedger(t *testing.T) {
 		}
 		signup.want(403, request+"}")
 		signup.want(400, request+`,"tenant":"acme"}`)
-	}
-}
-
-func TestJobRolesNeedTheirLevel(t *testing.T) {
-	root := startNode(t, func(o *node.Options, _ *httpapi.Options) {
-		o.MembershipPolicy.InitialLevel = access.LevelJobRoles - 1
-	}).as("root", "admin", "")
-	roles := []string{"confirmer", "backup", "expirer"}
-	for _, role := range roles {
-		root.want(400, `POST /v1/admin/keys {"name":"job","role":"`+role+`"}`).has("the role " + role + " requires a cluster at feature level 8")
-	}
-	root.upgrade()
-	for _, role := range roles {
-		root.as(role, role, "")
 	}
 }

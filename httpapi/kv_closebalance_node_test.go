@@ -8,9 +8,6 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/httpapi"
-	"github.com/scribe-ledger/scribe/internal/cluster/node"
-	"github.com/scribe-ledger/scribe/ledger/command"
 )
 
 const walletRights = `,"tenant":"t","append_only":true,"allow_adds":true`
@@ -44,17 +41,6 @@ func TestAppendOnlyKeyDeletesOnlyZeroBalances(t *testing.T) {
 	}
 	admin.as("other", "writer", `,"tenant":"u","append_only":true,"allow_adds":true`).
 		want(403, "DELETE /v1/kv/t/memory/open").lacks("balance")
-}
-
-func TestDeleteOfBalanceNeedsItsLevel(t *testing.T) {
-	admin := startNode(t, func(o *node.Options, _ *httpapi.Options) {
-		o.MembershipPolicy.InitialLevel = command.LevelZeroBalance - 1
-	}).as("root", "admin", "")
-	app := admin.as("app", "writer", walletRights)
-	app.want(201, batchOf(addOp("t/hold", "0", "")))
-	app.want(403, "DELETE /v1/kv/t/hold").has("feature level 8")
-	admin.want(200, "POST /cluster/upgrade/confirm")
-	app.want(200, "DELETE /v1/kv/t/hold")
 }
 
 func TestDeleteOfBalanceSeesEarlierOps(t *testing.T) {

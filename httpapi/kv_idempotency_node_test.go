@@ -31,10 +31,6 @@ const (
 
 func keyed(key string) string { return "Idempotency-Key: " + key }
 
-func beforeCanonicalHashes(o *node.Options, _ *httpapi.Options) {
-	o.MembershipPolicy.InitialLevel = command.LevelCanonicalHash - 1
-}
-
 // isReplayOf checks that r has the mark of a replay, and is otherwise the response first.
 func (r reply) isReplayOf(first reply) {
 	r.t.Helper()
@@ -210,37 +206,28 @@ func TestSpellingOfHeadersDoesNotMatter(t *testing.T) {
 	}
 }
 
+// An older release has stored the hash of the request as it was sent.
 func TestRetryOfAWriteFromBeforeCanonicalHashes(t *testing.T) {
-	n := startNode(t, beforeCanonicalHashes)
-	anonymous := n.want(201, batchOf(someBatch), keyed("anonymous"))
-	n.want(422, batchOf(reencoded), keyed("anonymous")) // An older member could not compare another hash.
-	root := n.as("root", "admin", "")
-	owned := root.want(201, batchOf(someAdd), keyed("owned"))
-	root.upgrade()
-
-	root.want(201, batchOf(someAdd), keyed("owned")).isReplayOf(owned)
-	root.want(422, batchOf(someAdd+","+someAdd), keyed("owned"))
-	root.want(201, batchOf(someBatch), keyed("anonymous")).hasHeader(replayed, "1").has(anonymous.body[:strings.Index(anonymous.body, `,"balances"`)])
-	first := root.want(201, batchOf(someAdd), keyed("new"))
-	root.want(201, batchOf(" "+someAdd), keyed("new")).isReplayOf(first)
-	root.wantValue("n", "210", "")
-}
-
-// A member that has not learned of the level proposes the other hash than the one that is stored.
-func TestMemberAtAnOlderLevelAcceptsACanonicalHash(t *testing.T) {
-	n := startNode(t, beforeCanonicalHashes, withoutKeyStore)
-	write := func(hash merkle.Hash, both *command.RequestHashes) (ledger.Receipt, error) {
+	n := startNode(t, withoutKeyStore)
+	sent := merkle.Hash{1}
+	write := func(principal, key string, both *command.RequestHashes) (ledger.Receipt, error) {
 		return n.node.Write(t.Context(), &ledger.Command{Ops: []ledger.WriteOp{{Op: tlog.OpPut, Key: []byte("k")}},
-			IdempotencyKey: "k", RequestHash: hash, Hashes: both})
+			Principal: principal, IdempotencyKey: key, RequestHash: sent, Hashes: both})
 	}
-	sent, canonical := merkle.Hash{1}, merkle.Hash{2}
-	first, err := write(canonical, nil)
+	anonymous, err := write("", "anonymous", nil)
 	testkit.NoError(t, err)
-	first.Replayed = true
-	if r, err := write(sent, &command.RequestHashes{AsSent: sent, Canonical: canonical}); err != nil || r != first {
-		t.Errorf("got %+v, %v, want %+v", r, err, first)
+	n.as("root", "admin", "")
+	owned, err := write("root", "owned", nil)
+	testkit.NoError(t, err)
+
+	for key, first := range map[string]ledger.Receipt{"anonymous": anonymous, "owned": owned} {
+		first.Replayed = true
+		if r, err := write("root", key, &command.RequestHashes{AsSent: sent, Canonical: merkle.Hash{2}}); err != nil || r != first {
+			t.Errorf("%s: got %+v, %v, want %+v", key, r, err, first)
+		}
 	}
-	if _, err := write(sent, &command.RequestHashes{AsSent: sent, Canonical: merkle.Hash{3}}); !errors.Is(err, ledger.ErrIdempotencyMismatch) {
+	_, err = write("root", "owned", &command.RequestHashes{AsSent: merkle.Hash{3}, Canonical: merkle.Hash{2}})
+	if !errors.Is(err, ledger.ErrIdempotencyMismatch) {
 		t.Errorf("another request got %v", err)
 	}
 }

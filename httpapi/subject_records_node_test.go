@@ -138,13 +138,11 @@ func TestSearchReadsOnlyTheSubjectsBlocks(t *testing.T) {
 }
 
 func TestSkippedSegmentsAreReported(t *testing.T) {
-	var level atomic.Uint32
-	c := startNode(t, func(o *node.Options, _ *httpapi.Options) {
-		o.Ledger.FeatureLevel = func() uint16 { return uint16(level.Load()) }
-	})
+	var segments olderSegments
+	c := startNode(t, segments.apply)
 	var id string
-	for i, key := range []string{"old", "new"} {
-		level.Store(6 + uint32(i))
+	for _, key := range []string{"old", "new"} {
+		segments.isUpgraded.Store(key == "new")
 		c.want(201, "PUT /v1/kv/"+key+" plain")
 		id = c.put(key, "v", "ann")
 		if key == "old" {

@@ -111,15 +111,18 @@ func TestTenantReadsOneValueOfEachSubject(t *testing.T) {
 }
 
 func TestTenantFindsSubjectsInAllKindsOfSegment(t *testing.T) {
-	admin, shop, clinic := startTenants(t, beforeUpgrade)
+	var segments olderSegments
+	admin := startAdmin(t, segments.apply)
+	shared := admin.put("shop/shared", "v", "shared")
+	shop, clinic := admin.addTenants()
 	old := shop.put("shop/old", "v", "old")
 	foreign := []string{clinic.put("clinic/old", "v", "old")}
 	admin.want(200, "POST /v1/admin/seal") // without a subject index
 
-	// Only the last value of this subject is the shop's.
+	segments.isUpgraded.Store(true)
+	// Of these values of the subject, only the last is the shop's.
 	admin.putMany("other/", "shared", 300)
-	shared := admin.put("shop/shared", "v", "shared")
-	admin.upgrade()
+	shop.want(201, "PUT /v1/kv/shop/shared w") // inherits the subject
 	twice := shop.putMany("shop/", "twice", 3)
 	shop.admin(200, "erase", "twice")
 	shop.put("shop/again", "v", "twice")

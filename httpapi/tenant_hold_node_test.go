@@ -3,8 +3,6 @@ package httpapi_test
 import (
 	"testing"
 
-	"github.com/scribe-ledger/scribe/httpapi"
-	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 )
 
@@ -58,20 +56,4 @@ func TestReplayRestoresATenantHoldAndIsNotBlockedByIt(t *testing.T) {
 	admin.adminByID(200, "hold", bob)
 	admin.want(200, "GET /v1/admin/subjects?held=1").has(marker, `"tenant":"shop","marker":"tenant"`, bob, `"tenant":"clinic"`).lacks(ann)
 	clinic.want(200, "GET /v1/admin/subjects?held=1").has(bob).lacks(marker)
-}
-
-func TestTenantHoldAndRetentionWaitForTheUpgrade(t *testing.T) {
-	admin, shop, _ := startTenants(t, func(o *node.Options, _ *httpapi.Options) {
-		o.MembershipPolicy.InitialLevel = erasure.LevelRetention - 1
-	})
-	shop.put("shop/1", "v", "ann")
-	admin.want(400, "POST /v1/admin/tenants/shop/hold").has("level 8")
-	admin.want(400, `POST /v1/admin/tenants/shop/retention {"months":1}`).has("level 8")
-	admin.want(400, `POST /v1/admin/tenants {"name":"new","months":1}`).has("level 8")
-	admin.want(503, `POST /v1/admin/subjects/replay {"subject_id":"`+erasure.HoldMarker("shop").String()+`","erased_through":0,"hold":true}`).
-		has("scribe upgrade confirm")
-	admin.want(201, `POST /v1/admin/tenants {"name":"acme","if_absent":true,"creation_id":"a"}`)
-	admin.want(200, "GET /v1/kv/scribe/audit/keys/tenants/acme").lacks("creation_id", "retention")
-	admin.upgrade()
-	admin.want(200, "POST /v1/admin/tenants/shop/hold")
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
@@ -122,12 +123,12 @@ func TestClosingErasesATenantExceptForHolds(t *testing.T) {
 }
 
 func TestClosingReachesThePrefixOfAKeyRevokedBeforeTheUpgrade(t *testing.T) {
-	admin, _, clinic := startTenants(t, beforeUpgrade)
+	admin, _, clinic := startTenants(t)
 	admin.as("old", "writer", `,"tenant":"shop","prefixes":["2025/"]`).put("2025/1", "v", "ann")
-	admin.want(200, "DELETE /v1/admin/keys/old")
+	// An older release did not record the prefixes of a revoked access key.
+	testkit.NoError(t, admin.node.ChangeKeys(t.Context(), "root", func(keys *access.Table) (access.Change, error) { return keys.Revoke("old") }))
 	admin.as("heir", "writer", `,"tenant":"clinic","prefixes":["2025/c/"]`).put("2025/c/1", "v", "ann")
 	clinic.put("clinic/1", "v", "ann")
-	admin.upgrade()
 	if got, err := admin.client().CloseTenant(t.Context(), "shop"); err != nil || got.Erased != 1 || !got.Complete {
 		t.Errorf("got %+v, %v", got, err)
 	}
@@ -136,10 +137,12 @@ func TestClosingReachesThePrefixOfAKeyRevokedBeforeTheUpgrade(t *testing.T) {
 }
 
 func TestTenantsHoldCoversEarlierValuesUnderItsPrefixes(t *testing.T) {
-	admin, shop, clinic := startTenants(t, beforeUpgrade)
+	var segments olderSegments
+	admin := startAdmin(t, segments.apply)
 	earlier := admin.put("shop/1", "v", "ann")
 	admin.want(200, "POST /v1/admin/seal")
-	admin.upgrade()
+	segments.isUpgraded.Store(true)
+	shop, clinic := admin.addTenants()
 	shop.put("shop/2", "v", "ann")
 	clinic.put("clinic/1", "v", "ann")
 	shop.admin(200, "hold", "ann")

@@ -1,6 +1,7 @@
 package httpapi_test
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -14,12 +15,14 @@ import (
 // A person is a name within a tenant. The values of a person have the keys TENANT/NAME/N.
 type person struct{ tenant, name string }
 
+var modelTenants = []string{"shop", "clinic", "bank"}
+
 // A modelValue is one version of a key.
 type modelValue struct {
 	person
 	isReadable bool
 	isByTenant bool // the tenant's access key has named the subject
-	isCurrent  bool // its writer has named the subject after the upgrade
+	isCurrent  bool // its writer has named the subject after the tenant was added
 }
 
 // A tenantModel knows whose each value is, but not which subject it has.
@@ -31,29 +34,35 @@ type tenantModel struct {
 	values         map[string]*modelValue // by content, which is unique
 	order          []string               // the contents, as in the ledger
 	held           map[string]bool        // by name
-	erased         map[person]bool        // since the upgrade, with a tenant
+	erased         map[person]bool        // with a tenant
 	isUpgraded     bool
 	outcomes       map[string]int
 }
 
 // TestErasuresOfTenantsAgainstModel mixes the writes and imports of an admin, a backend and tenants, from
-// before and after the upgrade, with holds and erasures.
+// before and after the tenants were added and segments got a subject index, with holds and erasures.
 func TestErasuresOfTenantsAgainstModel(t *testing.T) {
 	for seed := range uint64(6) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			admin, shop, clinic := startTenants(t, beforeUpgrade)
+			var segments olderSegments
+			admin := startAdmin(t, segments.apply)
 			m := &tenantModel{t: t, rand: rand.New(rand.NewPCG(seed, 0)), admin: admin, backend: admin.as("backend", "writer", ""),
-				tenants: map[string]*caller{"shop": shop, "clinic": clinic, "bank": admin.as("bank", "writer", `,"tenant":"bank","manage_subjects":true`)},
+				tenants: map[string]*caller{},
 				values:  map[string]*modelValue{}, held: map[string]bool{}, erased: map[person]bool{}, outcomes: map[string]int{}}
 			for step := range 300 {
+				if step == 20 {
+					for _, name := range modelTenants {
+						m.tenants[name] = admin.as(name, "writer", `,"tenant":"`+name+`","manage_subjects":true`)
+					}
+				}
 				if step == 60 {
 					if seed%2 == 0 { // into a segment without a subject index
 						admin.want(200, "POST /v1/admin/seal")
 					}
-					admin.upgrade()
+					segments.isUpgraded.Store(true)
 					m.isUpgraded = true
 				}
-				p := person{m.pick("shop", "clinic", "bank"), m.pick("ann", "bob", "cy", "di")}
+				p := person{m.pick(modelTenants...), m.pick("ann", "bob", "cy", "di")}
 				switch n := m.rand.IntN(100); {
 				case n < 70 || step < 30:
 					m.write(p)
@@ -80,8 +89,9 @@ func (c *caller) client() *client.Client { return c.connect(client.Options{Key: 
 
 func (m *tenantModel) write(p person) {
 	w := []*caller{m.admin, m.backend, m.tenants[p.tenant], m.tenants[p.tenant]}[m.rand.IntN(4)]
+	w = cmp.Or(w, m.admin)
 	key, value := fmt.Sprintf("%s/%s/%d", p.tenant, p.name, m.rand.IntN(3)), fmt.Sprint("v", len(m.order))
-	v := &modelValue{person: p, isReadable: true, isByTenant: w == m.tenants[p.tenant], isCurrent: m.isUpgraded}
+	v := &modelValue{person: p, isReadable: true, isByTenant: w == m.tenants[p.tenant], isCurrent: len(m.tenants) > 0}
 	switch m.pick("put", "batch", "stream", "import", "inherit") {
 	case "put":
 		w.put(key, value, p.name)
@@ -191,5 +201,5 @@ func (m *tenantModel) erase(p person) {
 	default:
 		m.outcomes["complete"]++
 	}
-	m.erased[p] = m.erased[p] || err == nil && m.isUpgraded
+	m.erased[p] = m.erased[p] || err == nil
 }

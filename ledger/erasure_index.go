@@ -11,9 +11,6 @@ import (
 	"github.com/scribe-ledger/scribe/sstable"
 )
 
-// LevelSubjectIndex is the feature level from which segments have a subject index.
-const LevelSubjectIndex = 7
-
 // SubjectSeqsOptions configures FindSubjectSeqs.
 type SubjectSeqsOptions struct {
 	// ScanUnindexed also searches the segments that have no subject index, by reading all of their
@@ -89,5 +86,5 @@ func (l *Ledger) SubjectsIndexedFrom() (uint64, error) {
 // writerOptions returns the options of a new segment.
 func (o *Options) writerOptions(bufferBytes int, scratch sstable.Scratch) sstable.WriterOptions {
 	return sstable.WriterOptions{Compression: o.Compression, BlockBytes: o.BlockBytes, BufferBytes: bufferBytes, Scratch: scratch,
-		IndexSubjects: o.FeatureLevel != nil && o.FeatureLevel() >= LevelSubjectIndex}
+		IndexSubjects: o.isAtFloor()}
 }

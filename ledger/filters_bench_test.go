@@ -17,7 +17,7 @@ func BenchmarkCheckNewKey(b *testing.B) {
 				store := newMemStore()
 				c, r := &cluster{t: b}, newReplica(b, func(o *Options) {
 					o.Cold, o.BlockBytes, o.SealBytes = store, 0, 1<<20
-					o.FeatureLevel = func() uint16 { return levelKeyIndex }
+					o.IsAtFloor = func() bool { return true }
 					o.thresholds = threshold.Lower(map[string]int{"ledger.minFilterEntries": 2})
 				})
 				for n := range segments {

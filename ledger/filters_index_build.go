@@ -43,7 +43,7 @@ func (t *table) isOld() bool {
 // has all. isWaiting reports that time or free space may make one due.
 func (x *keyIndex) step() (worked, isWaiting bool, err error) {
 	l := x.owner.l
-	if !l.opts.usesKeyIndex() {
+	if !l.opts.isAtFloor() {
 		return false, false, nil
 	}
 	batch, isWaiting := x.nextBatch()

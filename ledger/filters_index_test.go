@@ -41,7 +41,7 @@ type agedLedger struct {
 	c         *cluster
 	store     listStore
 	keys      [][]byte
-	level     uint16
+	isAtFloor bool
 	pageReads int
 	fault     func(vfs.Op) vfs.Decision // for the folder of the filters
 }
@@ -51,10 +51,10 @@ func newAgedLedger(t *testing.T, segments int, history string) *agedLedger {
 }
 
 func newAgedLedgerWithKeys(t *testing.T, segments, keys int, history string) *agedLedger {
-	a := &agedLedger{t: t, c: &cluster{t: t}, store: listStore{newMemStore(), map[tlog.Descriptor][]byte{}}, level: levelKeyIndex}
+	a := &agedLedger{t: t, c: &cluster{t: t}, store: listStore{newMemStore(), map[tlog.Descriptor][]byte{}}, isAtFloor: true}
 	a.replica = newReplica(t, func(o *Options) {
 		o.Cold, o.BlockBytes, o.ResidentBytes, o.BlockCacheBytes, o.SealBytes = a.store, 0, 1, -1, 1<<20
-		o.FeatureLevel = func() uint16 { return a.level }
+		o.IsAtFloor = func() bool { return a.isAtFloor }
 		o.thresholds = threshold.Lower(map[string]int{"ledger.minFilterEntries": agedKeys, "ledger.listFetchBytes": 300})
 		o.FS = vfs.NewInject(o.FS, a.observe)
 	})
@@ -164,9 +164,9 @@ func TestKeyIndexWaitsForAgeLevelAndLists(t *testing.T) {
 	newAgedLedger(t, minIndexedSegments-1, "a").build(0)
 
 	a := newAgedLedger(t, 5, "a")
-	a.level = levelKeyIndex - 1
+	a.isAtFloor = false
 	a.build(0)
-	a.level = levelKeyIndex
+	a.isAtFloor = true
 	delete(a.store.lists, a.segment(2))
 	a.build(4)
 	a.checkKeys() // A lookup misses the filter, which justifies a scan.
@@ -217,11 +217,11 @@ func TestDeletedFiltersAreRebuiltWhileOpen(t *testing.T) {
 
 func TestKeyIndexRejectsListThatContradictsFilter(t *testing.T) {
 	a := newAgedLedger(t, 4, "a")
-	a.level = levelKeyIndex - 1
+	a.isAtFloor = false
 	a.l.WantFilters()
 	a.build(0)
 	a.falsifyList()
-	a.level = levelKeyIndex
+	a.isAtFloor = true
 	a.build(4)
 	a.checkKeys()
 }

@@ -20,12 +20,8 @@ import (
 // its part of the key index without reading the segment. The leader uploads the list beside the
 // segment's object. A member keeps a local copy only until it has built both.
 
-const (
-	// levelKeyIndex is the feature level from which digest lists and the key index are written.
-	levelKeyIndex = 9
-	// listFetchBytes is the part of a list that one request downloads.
-	listFetchBytes = 16 << 20
-)
+// listFetchBytes is the part of a list that one request downloads.
+const listFetchBytes = 16 << 20
 
 // A DigestListStore is a Cold that also has the segments' digest lists.
 type DigestListStore interface {
@@ -49,14 +45,10 @@ type digestList struct {
 
 func (d *directory) listFile(id string) string { return path.Join(d.filterDir(), id+".digests") }
 
-func (o *Options) usesKeyIndex() bool {
-	return o.FeatureLevel != nil && o.FeatureLevel() >= levelKeyIndex
-}
-
 // NeedsDigestList reports whether the object store should have a digest list for a segment.
 func (l *Ledger) NeedsDigestList(segment manifest.Range) bool {
 	entries := int(segment.LastSeq - segment.FirstSeq + 1)
-	return l.opts.usesKeyIndex() && l.opts.thresholds.IsReached("ledger.minFilterEntries", entries, minFilterEntries)
+	return l.opts.isAtFloor() && l.opts.thresholds.IsReached("ledger.minFilterEntries", entries, minFilterEntries)
 }
 
 // OpenDigestList returns the file with a segment's digest list, which the caller must close. It may
@@ -209,7 +201,7 @@ func (s *keyFilters) openList(name string, segment tlog.Descriptor, keys uint64)
 // keepListBeforeEviction saves the key index a download of t's list. It reports whether the list is
 // stored, in which case it has also verified t's filter.
 func (s *keyFilters) keepListBeforeEviction(ctx context.Context, t *table) bool {
-	if !s.l.opts.usesKeyIndex() || s.index.isCovered(descriptorOf(t.Info())) {
+	if !s.l.opts.isAtFloor() || s.index.isCovered(descriptorOf(t.Info())) {
 		return false
 	}
 	list, err := s.obtainList(ctx, t, unpaced, true)
@@ -223,7 +215,7 @@ func (s *keyFilters) keepListBeforeEviction(ctx context.Context, t *table) bool 
 // canBuildFromList reports whether t's filter may be available without a scan of its object.
 func (s *keyFilters) canBuildFromList(t *table) bool {
 	_, hasLists := s.l.opts.Cold.(DigestListStore)
-	return hasLists && t.isCold() && s.l.opts.usesKeyIndex() && !s.isDisputed(descriptorOf(t.Info()))
+	return hasLists && t.isCold() && s.l.opts.isAtFloor() && !s.isDisputed(descriptorOf(t.Info()))
 }
 
 // buildMissing builds t's filter from the cheapest source.

@@ -13,11 +13,11 @@ import (
 
 // drawFilters gives some runs key filters, and some of those a key index.
 func (x *machine) drawFilters(t *rapid.T) {
-	level := rapid.SampledFrom([]uint16{0, levelKeyIndex - 1, levelKeyIndex, levelKeyIndex}).Draw(t, "level")
-	if level == 0 {
+	derived := rapid.SampledFrom([]string{"nothing", "filters", "index", "index"}).Draw(t, "derived")
+	if derived == "nothing" {
 		return
 	}
-	x.opts.FeatureLevel = func() uint16 { return level }
+	x.opts.IsAtFloor = func() bool { return derived == "index" }
 	x.opts.ResidentBytes = 1
 	x.opts.thresholds = threshold.Lower(map[string]int{"ledger.minFilterEntries": 2, "ledger.minIndexedSegments": 1, "ledger.maxIndexBatch": 2})
 }

@@ -22,7 +22,7 @@ type DiskPolicy struct {
 	// nil, every segment needs one.
 	CanEvict func(*manifest.Segment) bool
 	// CanThin reports whether a state with this encoded membership may have thin metadata tails, which
-	// need feature level 9. If CanThin is nil or there is no headroom, all tails stay whole.
+	// an older release would reject. If CanThin is nil or there is no headroom, all tails stay whole.
 	CanThin func(members []byte) bool
 	// IsStoreFailing indicates that nothing can be evicted at present.
 	IsStoreFailing bool

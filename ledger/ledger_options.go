@@ -48,9 +48,10 @@ type Options struct {
 	BlockBytes      int                 // uncompressed data block size; default sstable.DefaultBlockBytes
 	Compression     segfile.Compression // compression of segment blocks
 
-	// FeatureLevel returns the feature level of the data that Dir may hold, which decides the
-	// optional sections of new segments. The default is 0.
-	FeatureLevel func() uint16
+	// IsAtFloor reports whether Dir is marked for the current formats. Until then, or if it is nil, the
+	// ledger adds nothing that an older release would reject: subject indexes, the key index and saved
+	// lookups. None of them is needed to read the ledger.
+	IsAtFloor func() bool
 
 	// SpareBytes returns the free disk space that writes do not need. Reads in seq order use a part
 	// of it for scratch files. If it is nil, they use none. Without a DiskPolicy, key filters are built
@@ -193,3 +194,5 @@ func (o Options) withDefaults() Options {
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	return o
 }
+
+func (o *Options) isAtFloor() bool { return o.IsAtFloor != nil && o.IsAtFloor() }

@@ -33,8 +33,6 @@ import (
 
 const (
 	lookupsSuffix = ".lookups"
-	// levelSavedLookups is identity.LevelSavedLookups. Below it, the results stay in memory.
-	levelSavedLookups = 10
 	// maxLookupsFileBytes exceeds the size of a command with MaxBatchOps of the longest keys.
 	maxLookupsFileBytes = MaxBatchBytes
 )
@@ -159,7 +157,7 @@ func (r *replayLookups) saveIfDue() {
 // saveThrough durably stores all unsaved results. It must succeed before the entries up to lastSeq can
 // be evicted, and reports only the failures that concern those entries. It is safe for concurrent use.
 func (r *replayLookups) saveThrough(lastSeq uint64) error {
-	if level := r.l.opts.FeatureLevel; level == nil || level() < levelSavedLookups {
+	if !r.l.opts.isAtFloor() {
 		return nil
 	}
 	r.fileMu.Lock()

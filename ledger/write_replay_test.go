@@ -22,14 +22,14 @@ type replayRig struct {
 	store         *memStore
 	member, whole *replica
 	results       []Result // of the log's commands
-	level         uint16   // the member's feature level
+	isAtFloor     bool     // the member's directory is marked for saved lookups
 }
 
 func newReplayRig(t *testing.T) *replayRig {
-	r := &replayRig{cluster: &cluster{t: t}, store: newMemStore(), whole: newReplica(t, nil), level: levelSavedLookups}
+	r := &replayRig{cluster: &cluster{t: t}, store: newMemStore(), whole: newReplica(t, nil), isAtFloor: true}
 	r.member = newReplica(t, func(o *Options) {
 		o.Cold, o.BlockCacheBytes = r.store, -1
-		o.FeatureLevel = func() uint16 { return r.level }
+		o.IsAtFloor = func() bool { return r.isAtFloor }
 	})
 	return r
 }
@@ -360,14 +360,14 @@ func TestEvictionKeepsLookupsFirst(t *testing.T) {
 
 func TestLookupsAreNotSavedBelowTheirLevel(t *testing.T) {
 	r := newReplayRig(t)
-	r.level = levelSavedLookups - 1
+	r.isAtFloor = false
 	late := r.overtakeWrites()
 	r.commit(SealNow())
 	r.commit(late...)
 	r.install()
 	r.evict()
 	if files := r.lookupFiles(); len(files) != 0 {
-		t.Fatalf("the member writes %v before their level is confirmed", files)
+		t.Fatalf("the member writes %v below the floor", files)
 	}
 }
 

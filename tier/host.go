@@ -56,9 +56,6 @@ type Host struct {
 	AreUploadsUrgent func() bool
 	// StalledMembers returns, on the leader, the members that cannot write segments, including itself.
 	StalledMembers func() []uint64
-	// NumberedNames reports whether all members support numbered object names
-	// (objstore.SegmentNameN).
-	NumberedNames func() bool
 
 	// Ownership decides whether this cluster may change the store. It is nil for a store that no
 	// other cluster can reach.

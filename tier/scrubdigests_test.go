@@ -14,7 +14,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/storage/keyindex"
 	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
-	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/tier"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -34,10 +33,6 @@ type listCluster struct {
 func newListCluster(t *testing.T, size int, tune func(*tier.Options), edit func(*node.Options)) *listCluster {
 	t.Helper()
 	c := &listCluster{TierCluster: nodetest.NewTierCluster(t, size, tune, edit)}
-	c.UpgradeAll()
-	c.Until("the feature level has digest lists", func() bool {
-		return c.OnAllNodes(func(n *node.Node) bool { return n.Ledger().NeedsDigestList(manifest.Range{LastSeq: 999}) })
-	})
 	c.WriteSome(1000)
 	c.Until("the segment is recorded", func() bool { return len(c.Leader().Ledger().Recorded()) > 0 })
 	_, err := c.RunRound(c.Leader(), false)

@@ -42,8 +42,6 @@ func openLiveTiered(t *testing.T, edit func(*node.Options)) (*node.Node, *vfs.Me
 	case <-n.Ready():
 	case <-n.Failed():
 	}
-	// Wait as a request does. If the feature level rose after a seal, tiering would seal again.
-	n.AwaitLeader(t.Context())
 	ctx := context.Background()
 	for i := range 3 {
 		for range 3 {

@@ -79,7 +79,6 @@ func TestSweepWaitsForAbsentMember(t *testing.T) {
 // A member that cannot write segments has the record of a compaction, but cannot switch to its output.
 func TestSweepWaitsForMemberThatCannotWriteSegments(t *testing.T) {
 	c := nodetest.NewTierCluster(t, 3, func(o *tier.Options) { o.DeleteAfter = time.Hour }, nil)
-	c.UpgradeAll()
 	c.Fill(3)
 	m, isReadOnly := c.Member(c.Follower().ID()), false
 	m.Hook = func(op vfs.Op) vfs.Decision {

@@ -46,7 +46,6 @@ func TestBannerWaitsOnlyForAMissingKey(t *testing.T) {
 			c := nodetest.NewCluster(t, 1, func(o *node.Options) {
 				o.Signing.Store = func(*sign.Key) error { return nil }
 			})
-			c.UpgradeAll()
 			n := c.Leader()
 			c.Until("the ledger has a signing key", func() bool { return len(n.SigningStatus().Keys) > 0 })
 			if tc.hasKey {

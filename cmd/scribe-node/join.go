@@ -117,25 +117,10 @@ func (j *joiner) joinCluster(ctx context.Context) (*datadir.JoinInfo, error) {
 			return nil, err
 		}
 		var answer *client.Error
-		if errors.As(err, &answer) && answer.Status == http.StatusBadRequest && as.Region != "" {
-			as.Region = "" // older versions do not support regions
-			continue
-		}
-		if errors.As(err, &answer) && answer.Status == http.StatusBadRequest && as.NodeID == 0 {
-			as.NodeID = config.Default().Node.ID // older versions do not assign IDs
-			continue
-		}
-		if errors.As(err, &answer) && answer.Status == http.StatusBadRequest && as.Instance != "" {
-			as.Instance = "" // older versions reject a join with an instance ID
-			continue
-		}
 		if errors.As(err, &answer) && answer.Status < 500 && answer.Status != 429 {
 			advice := ""
 			if answer.Code == client.CodeUnauthenticated || answer.Code == client.CodeForbidden {
 				advice = "; pass a file with an operator or admin key with --join-key-file"
-			}
-			if answer.Status == http.StatusConflict && as.NodeID != j.member.NodeID {
-				advice = "; members of an older version do not assign IDs, so set node.id to a free one"
 			}
 			if as.NodeID == 0 {
 				return nil, fmt.Errorf("%s rejected this node's join request: %w%s", j.endpoint, err, advice)

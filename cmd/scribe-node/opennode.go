@@ -132,7 +132,7 @@ func newTransport(n *node.Node, o node.Options, regions transport.Regions, liste
 	if err != nil {
 		return nil, err
 	}
-	opts := transport.Options{ID: o.NodeID, Cluster: cluster, Instance: n.Instance(), Level: identity.Level,
+	opts := transport.Options{ID: o.NodeID, Cluster: cluster, Instance: n.Instance(), Level: identity.Level, MinLevel: identity.Floor,
 		Listener: listener, Advertise: o.RaftAddr, Admit: n.Admit, OnRejected: n.Refused, Broken: n.Broken, Moving: n.Moving,
 		Guest: guest, Regions: regions, MaxPendingHellos: maxUnidentifiedConns(), QueueBytes: int(o.MaxPendingBytes),
 		Logger: logger, Registerer: reg}

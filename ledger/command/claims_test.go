@@ -16,7 +16,7 @@ func TestClaims(t *testing.T) {
 		t.Fatal(err)
 	}
 	c, err := Decode(data)
-	if err != nil || !reflect.DeepEqual(c.Write.Claims, w.Claims) || !IsWrite(data) || NeedsLevel(data) != LevelClaims || CheckForwarded(data) != nil {
+	if err != nil || !reflect.DeepEqual(c.Write.Claims, w.Claims) || !IsWrite(data) || CheckForwarded(data) != nil {
 		t.Fatalf("%+v, %v", c, err)
 	}
 	for n := range data {

@@ -47,39 +47,6 @@ func (k Kind) IsWrite() bool { return k == KindWrite || k == KindReconciled || k
 // IsReserved reports whether an encoded command is a write under the reserved prefix.
 func IsReserved(data []byte) bool { return kindOf(data) == KindReserved }
 
-// NeedsLevel returns the feature level that all members must support before a command of this kind
-// may be proposed (see docs/reference/format/levels.md). It examines only the kind, so the caller
-// must check for other features, such as IfUnchanged.
-func NeedsLevel(data []byte) uint16 {
-	if len(data) == 0 {
-		return 0
-	}
-	if _, ok := Kind(data[0]).cutNoSubjects(); ok {
-		return LevelGuard
-	}
-	switch Kind(data[0]) {
-	case KindReserved:
-		return 2
-	case KindSigned, KindSigners:
-		return 3
-	case KindTree, KindReconciled, KindExtended, KindIndexed, KindAddIndex, KindDropIndex, KindBackfill, KindEncrypted, KindErasure:
-		return 5
-	case KindAudit:
-		return LevelAudits
-	case KindChecklist:
-		return LevelChecklist
-	case KindAbandon:
-		return LevelAbandonment
-	case KindLoss:
-		return LevelLoss
-	case KindGuarded:
-		return LevelGuard
-	case KindSupplement, KindRebuild:
-		return LevelSupplements
-	}
-	return 0
-}
-
 // Keys returns the keys that an encoded command writes, as slices of data. It returns nil for a
 // command that is not a write.
 func Keys(data []byte) ([][]byte, error) {

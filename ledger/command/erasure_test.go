@@ -29,8 +29,8 @@ func TestEncryptedWrite(t *testing.T) {
 			c.IndexRevision != table.Revision() || c.Rows.Count != 0 {
 			t.Errorf("decoded %+v, %v", c, err)
 		}
-		if !IsWrite(data) || NeedsLevel(data) != LevelErasure {
-			t.Errorf("IsWrite is %t, and the level is %d", IsWrite(data), NeedsLevel(data))
+		if !IsWrite(data) {
+			t.Error("the command is no write")
 		}
 		data[HeaderBytes+7] = 0
 		if _, err := Decode(data); err == nil {
@@ -49,7 +49,7 @@ func TestErasureChange(t *testing.T) {
 		{Revision: 3, Subject: erasure.SubjectID{2}, Status: erasure.Status{Erased: 2, Destroyed: 1, Hold: true}},
 	} {
 		data := EncodeErasure(&change)
-		if c, err := Decode(data); err != nil || c.Erasure != change || IsWrite(data) || NeedsLevel(data) != LevelErasure {
+		if c, err := Decode(data); err != nil || c.Erasure != change || IsWrite(data) {
 			t.Errorf("decoded %+v, %v; want %+v", c.Erasure, err, change)
 		}
 		wrapped := append(newWriteHeader(KindErasure, 0, &Write{ErasureRevision: 1}), data[HeaderBytes:]...)
@@ -68,7 +68,7 @@ func TestLoss(t *testing.T) {
 	} {
 		change := erasure.Change{Revision: 3, Loss: &loss}
 		data := EncodeErasure(&change)
-		if c, err := Decode(data); err != nil || !reflect.DeepEqual(c.Erasure, change) || NeedsLevel(data) != LevelLoss {
+		if c, err := Decode(data); err != nil || !reflect.DeepEqual(c.Erasure, change) {
 			t.Errorf("decoded %+v, %v; want %+v", c.Erasure.Loss, err, loss)
 		}
 		for _, bad := range [][]byte{data[:len(data)-1], append(bytes.Clone(data), 0), EncodeErasure(&erasure.Change{Loss: &loss})} {

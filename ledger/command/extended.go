@@ -2,7 +2,6 @@ package command
 
 import (
 	"encoding/binary"
-	"errors"
 	"math"
 
 	"github.com/scribe-ledger/scribe/internal/base/wire"
@@ -13,9 +12,6 @@ const LevelExtended = 5
 
 // LevelPayments is the feature level that Write.CountsRejections and Write.CommitsAdds require.
 const LevelPayments = 7
-
-// ErrLevel indicates that a write has checks, which the cluster's feature level does not support.
-var ErrLevel = errors.New("ledger: checks require feature level 5")
 
 // The flags of an extended write. Each flag except flagBatch and flagRerun indicates that a field follows.
 const (
@@ -29,26 +25,6 @@ const (
 
 // IsExtended reports whether the write must be encoded as KindExtended.
 func (w *Write) IsExtended() bool { return w.flags()&^flagClaims != 0 }
-
-// AtLevel returns the write to propose in a cluster at the given feature level. Below
-// LevelPayments, that is a copy that does not count rejections, and below LevelExtended it also lacks the
-// retention and the batch mark. Checks decide the outcome and cannot be dropped, so below that level
-// AtLevel returns ErrLevel for a write that has checks.
-func (w *Write) AtLevel(level uint16) (*Write, error) {
-	if level >= LevelPayments || !w.IsExtended() || (level >= LevelExtended && !w.CountsRejections) {
-		return w, nil
-	}
-	plain := *w
-	plain.CountsRejections = false
-	if level >= LevelExtended {
-		return &plain, nil
-	}
-	if len(w.Checks) > 0 {
-		return nil, ErrLevel
-	}
-	plain.Retention, plain.IsBatch = 0, false
-	return &plain, nil
-}
 
 // HasFinalRejections reports whether CountsRejections applies: the write can be rejected, and has an
 // idempotency key with a retention.

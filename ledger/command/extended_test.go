@@ -51,7 +51,7 @@ func TestExtendedRoundTrip(t *testing.T) {
 		if err != nil || c.Kind != kind || !reflect.DeepEqual(&c.Write, w) || !reflect.DeepEqual(c.Lookups, found) {
 			t.Fatalf("encoded %+v as kind %d, decoded %+v, %v", w, kind, c, err)
 		}
-		if !IsWrite(data) || CheckForwarded(data) != nil || (NeedsLevel(data) == 5) != (kind != KindWrite) {
+		if !IsWrite(data) || CheckForwarded(data) != nil {
 			t.Fatalf("kind %d is misclassified", kind)
 		}
 	})
@@ -82,21 +82,6 @@ func TestExtendedRejects(t *testing.T) {
 		if _, err := Decode(data); !errors.Is(err, ErrMalformed) {
 			t.Errorf("flags %#x: %v", flags, err)
 		}
-	}
-}
-
-func TestAtLevel(t *testing.T) {
-	w := extendedWrite()
-	if got, err := w.AtLevel(LevelExtended); got != w || err != nil {
-		t.Errorf("at level 5: %+v, %v", got, err)
-	}
-	if _, err := w.AtLevel(LevelExtended - 1); !errors.Is(err, ErrLevel) {
-		t.Errorf("checks below level 5: %v", err)
-	}
-	w.Checks, w.Claims = nil, nil
-	plain, _ := w.AtLevel(LevelExtended - 1)
-	if data, err := EncodeWrite(plain); err != nil || NeedsLevel(data) != 0 || !w.IsBatch {
-		t.Errorf("below level 5: %+v from %+v, %v", plain, w, err)
 	}
 }
 

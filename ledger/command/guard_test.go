@@ -24,7 +24,7 @@ func TestOnlyWritesCanAssumeNoSubjects(t *testing.T) {
 			t.Errorf("command %d: %v", i, err)
 		}
 		want.Write.Guard.AssumesNoSubjects = true
-		if err == nil && (!reflect.DeepEqual(got, want) || !IsWrite(data) || NeedsLevel(data) != LevelGuard) {
+		if err == nil && (!reflect.DeepEqual(got, want) || !IsWrite(data)) {
 			t.Errorf("command %d is decoded as %+v, or is misclassified", i, got)
 		}
 	}

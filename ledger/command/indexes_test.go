@@ -35,7 +35,7 @@ func TestIndexCommands(t *testing.T) {
 		if info, err := Describe(data); err != nil || !strings.Contains(info.Summary, summaries[i]) {
 			t.Errorf("command %d: %q, %v", i, info.Summary, err)
 		}
-		if IsWrite(data) != (i == 0 || i == 4) || IsReserved(data) != (i == 1) || NeedsLevel(data) != LevelIndexes || CheckForwarded(data) != nil {
+		if IsWrite(data) != (i == 0 || i == 4) || IsReserved(data) != (i == 1) || CheckForwarded(data) != nil {
 			t.Errorf("command %d is misclassified", i)
 		}
 		for _, bad := range [][]byte{data[:len(data)-1], append(slices.Clone(data), 0)} {

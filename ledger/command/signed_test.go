@@ -15,7 +15,7 @@ func TestSignedRoundTrip(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if c, err := Decode(data); err != nil || c.Kind != KindSigned || c.Signed != s || NeedsLevel(data) != 3 {
+		if c, err := Decode(data); err != nil || c.Kind != KindSigned || c.Signed != s {
 			t.Errorf("%+v, %v", c.Signed.Shown, err)
 		}
 		if _, err := Decode(data[:HeaderBytes+1]); !errors.Is(err, ErrMalformed) {
@@ -27,7 +27,7 @@ func TestSignedRoundTrip(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if c, err := Decode(data); err != nil || c.Kind != KindSigners || c.Signers != s || NeedsLevel(data) != 3 {
+		if c, err := Decode(data); err != nil || c.Kind != KindSigners || c.Signers != s {
 			t.Errorf("%+v, %v", c.Signers, err)
 		}
 		if _, err := Decode(append(data, make([]byte, sign.MaxChangeBytes)...)); !errors.Is(err, ErrMalformed) {
@@ -44,7 +44,7 @@ func TestSignedRoundTrip(t *testing.T) {
 
 func TestTreeRoundTrip(t *testing.T) {
 	data := EncodeTree(7)
-	if c, err := Decode(data); err != nil || c.Kind != KindTree || c.Size != 7 || NeedsLevel(data) != 5 || CheckForwarded(data) != nil {
+	if c, err := Decode(data); err != nil || c.Kind != KindTree || c.Size != 7 || CheckForwarded(data) != nil {
 		t.Errorf("%+v, %v", c, err)
 	}
 	if _, err := Decode(data[:len(data)-1]); !errors.Is(err, ErrMalformed) {

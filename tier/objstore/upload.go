@@ -39,10 +39,6 @@ type UploaderOptions struct {
 	// the content is this segment by recomputing the root. If it is nil, such an upload fails with
 	// ErrChanged.
 	CheckOther func(ctx context.Context, o SealedObject, want SegmentMetadata) error
-	// OtherNames reports whether an alternate name may be used when the first name holds a wrong
-	// object that cannot be replaced. It should return true only if all archive readers support
-	// such names. If nil, alternate names are not used.
-	OtherNames func() bool
 }
 
 // Uploader uploads segments and verifies them by reading them back. It is safe for concurrent use
@@ -79,7 +75,7 @@ func (u *Uploader) Upload(ctx context.Context, f SegmentFile) (o SealedObject, m
 		if err == nil {
 			return o, made, nil
 		}
-		if !errors.Is(err, errNotReplaced) || n == MaxSegmentNames-1 || u.opts.OtherNames == nil || !u.opts.OtherNames() {
+		if !errors.Is(err, errNotReplaced) || n == MaxSegmentNames-1 {
 			return SealedObject{}, made, fmt.Errorf("upload %s: %w", name, err)
 		}
 	}

@@ -65,20 +65,15 @@ func TestUploadReplacesCorrupt(t *testing.T) {
 }
 
 // TestUploadUsesAlternateName checks that if a corrupt object is locked, the segment consistently
-// gets the same alternate name, provided that all readers support such names.
+// gets the same alternate name.
 func TestUploadUsesAlternateName(t *testing.T) {
 	data, f := segmentOf(1, 100<<10)
 	store := objstore.NewMem(objstore.MemOptions{Retention: time.Hour})
-	known := false
-	up := objstore.NewUploader(store, objstore.UploaderOptions{Retry: instantRetry(3), OtherNames: func() bool { return known }})
+	up := objstore.NewUploader(store, objstore.UploaderOptions{Retry: instantRetry(3)})
 	if _, _, err := up.Upload(t.Context(), f); err != nil {
 		t.Fatal(err)
 	}
 	store.Tamper(objstore.SegmentName(10, 19, f.Root), corruptions["flipped"])
-	if _, _, err := up.Upload(t.Context(), f); !isCorruptObject(err, objstore.SegmentName(10, 19, f.Root)) || !errors.Is(err, objstore.ErrLocked) {
-		t.Fatal(err)
-	}
-	known = true
 	for _, n := range []int{1, 1, 2} {
 		o, _, err := up.Upload(t.Context(), f)
 		if err == nil && n == 2 {

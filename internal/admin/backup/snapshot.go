@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/internal/storage/keybackup"
@@ -34,7 +33,6 @@ type Snapshot struct {
 	state        *manifest.State
 	checkpoint   string
 	keys         *subject.Keys // nil if the node has no key store
-	canSplit     bool          // every member could restore a split window
 	info         sourceInfo
 	recordBackup func() // Node.RecordBackup
 }
@@ -64,7 +62,7 @@ func Open(ctx context.Context, n *node.Node) (*Snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Snapshot{ledger: n.Ledger(), held: held, state: held.State(), keys: n.Subjects(), canSplit: n.FeatureLevel() >= identity.LevelStores,
+	s := &Snapshot{ledger: n.Ledger(), held: held, state: held.State(), keys: n.Subjects(),
 		recordBackup: n.RecordBackup}
 	s.info = sourceInfo{Identity: archive.Identity{LedgerID: s.state.ClusterID, Origin: s.ledger.Origin()}, Cluster: n.ClusterID(),
 		Archive: absoluteName(stores.Archive), KeyStore: absoluteName(stores.KeyStore), NotOwner: stores.NotOwner,
@@ -124,7 +122,7 @@ func (s *Snapshot) SendFor(ctx context.Context, w io.Writer, flush func() error,
 	if err != nil {
 		return err
 	}
-	if r.SplitWindow && s.canSplit {
+	if r.SplitWindow {
 		state.Idempotency, parts, err = archive.SplitWindow(state.Idempotency)
 		if err != nil {
 			return err

@@ -118,7 +118,7 @@ func (s *Dir) MarkLevel(level uint16) error {
 	if uint32(level) <= s.level.Load() {
 		return nil
 	}
-	if err := s.Update(func(id *identity.Record) { id.Format = identity.FormatOf(level) }); err != nil {
+	if err := s.Update(func(id *identity.Record) { id.Format = max(id.Format, identity.FormatOf(level)) }); err != nil {
 		return err
 	}
 	s.level.Store(uint32(level))
@@ -128,6 +128,10 @@ func (s *Dir) MarkLevel(level uint16) error {
 
 // Level returns the feature level in IDENTITY.
 func (s *Dir) Level() uint16 { return uint16(s.level.Load()) }
+
+// IsAtFloor reports whether the directory may hold the formats that this binary writes. Until then,
+// the release that wrote the directory can still open it.
+func (s *Dir) IsAtFloor() bool { return s.Level() >= identity.Floor }
 
 // RequestLevel asks MarkRequestedLevel for a level, and reports whether the request is new.
 func (s *Dir) RequestLevel(level uint16) bool {

@@ -142,7 +142,7 @@ func (d *dirOpener) initDirectory() (*identity.Record, error) {
 // initial members, or of the only initial member.
 func (d *dirOpener) newIdentity() (*identity.Record, error) {
 	opts := d.opts
-	id := &identity.Record{Format: identity.FormatOf(0), NodeID: opts.NodeID,
+	id := &identity.Record{Format: identity.FormatOf(identity.Level), NodeID: opts.NodeID,
 		Instance: identity.NewInstance(d.rand), Founding: []identity.Member{}}
 	switch {
 	case opts.Join != nil:
@@ -151,6 +151,8 @@ func (d *dirOpener) newIdentity() (*identity.Record, error) {
 			return nil, err
 		}
 		id.ClusterID = cluster.String()
+		// The cluster may not have confirmed a higher level, and must remain able to downgrade.
+		id.Format = identity.FormatOf(identity.Floor)
 		if opts.Join.Instance != 0 {
 			id.Instance = identity.Instance(opts.Join.Instance)
 		}
@@ -261,13 +263,12 @@ func (d *dirOpener) hasLog() (bool, error) {
 }
 
 // setOrigin records the ledger's origin in a new identity. The default origin for the ledger ID is
-// not recorded. Recording an origin also raises the format, because older versions would use a
-// different origin in checkpoints.
+// not recorded.
 func setOrigin(id *identity.Record, origin string) {
 	if origin == "" || origin == ledger.DefaultOrigin(id.LedgerID()) {
 		return
 	}
-	id.Origin, id.Format = origin, max(id.Format, identity.FormatOf(identity.LevelSigned))
+	id.Origin = origin
 }
 
 // CheckOrigin rejects a directory whose ledger has a different origin than Options.Origin, because

@@ -4,9 +4,7 @@ import (
 	"fmt"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
-	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/tier/archive"
 )
@@ -46,19 +44,11 @@ func (d *dirOpener) writeRestoredState(id *identity.Record) error {
 	if err != nil {
 		return err
 	}
-	if len(p.State.Access) > 0 { // older versions cannot read this manifest
-		members.Level, id.Format = identity.LevelKeys, max(id.Format, identity.FormatOf(identity.LevelKeys))
+	members.Level = identity.Level
+	if len(p.State.Access) > 0 {
 		if err := d.identity.MarkKeys(); err != nil {
 			return err
 		}
-	}
-	published, _ := raft.ParseMembership(p.State.Members)
-	// With indexes or subjects, no write could be encoded at a lower level. From LevelDisasters, a
-	// lower level would also make the members store a new signing key in plaintext.
-	if p.State.Setting(index.Setting) != "" || published.Level >= identity.LevelDisasters {
-		// No leader raises such a level by itself, so the ledger keeps the one that it had.
-		members.Level = max(published.Level, command.LevelIndexes)
-		id.Format = max(id.Format, identity.FormatOf(members.Level))
 	}
 	state, err := archive.WithLevel(p.State, 0) // only a published state records its level
 	if err != nil {

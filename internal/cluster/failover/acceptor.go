@@ -20,9 +20,8 @@ func (a *Agent) Serve(payload []byte) []byte {
 	if err == nil && m.Ledger != a.host.Identity.LedgerID() && m.Step == stepNews {
 		a.noteOtherLedger(m)
 	}
-	if err != nil || m.Ledger != a.host.Identity.LedgerID() || a.isBelowLevel() {
-		// Another ledger's failover must not halt or fence this node. Below the feature level, the
-		// node could be downgraded to a binary that would not honor a promise or a fence.
+	if err != nil || m.Ledger != a.host.Identity.LedgerID() {
+		// Another ledger's failover must not halt or fence this node.
 		a.metrics.calls.WithLabelValues("refused").Inc()
 		return nil
 	}
@@ -81,13 +80,6 @@ func (a *Agent) Serve(payload []byte) []byte {
 		reply.Report = a.buildReport()
 	}
 	return reply.encode()
-}
-
-// isBelowLevel reports whether the cluster can still be downgraded to a binary without failover
-// support.
-func (a *Agent) isBelowLevel() bool {
-	m := a.host.Status().Members
-	return len(m.Members) > 0 && m.Level < identity.LevelRegions && a.Failover() == nil
 }
 
 // A lease is extended by 1/clockDrift, in case the leader's clock runs slower than the grantor's.

@@ -121,8 +121,8 @@ func New(host Host, opts Options) *Agent {
 	a.gate.opened = host.Now()
 	a.granted = a.gate.opened.Add(opts.FenceAfter) // the previous incarnation may have granted a lease
 	a.gate.leased.Store(-1)                        // there is no lease before the first tick
-	a.isStarting.Store(host.Identity.Level() >= identity.LevelDisasters)
-	a.isOwnerUnread.Store(host.HasSharedArchive && host.Identity.Level() >= identity.LevelRestoreFence)
+	a.isStarting.Store(true)
+	a.isOwnerUnread.Store(host.HasSharedArchive)
 	if f := host.Identity.Fenced; f != nil && f.IsRecovery {
 		a.heardRecoveries = []*heardRecovery{{Failover: f}}
 	}

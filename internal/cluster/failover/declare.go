@@ -123,7 +123,7 @@ func (a *Agent) declare(st *raft.Status, wanted []electorSet) (isSettled bool) {
 	d := &a.declared
 	d.update(st, isSettled, wanted, a.host.Now())
 	isElector := slices.ContainsFunc(d.current, identity.Elector{NodeID: st.ID}.Is)
-	if isSettled && isElector && (st.Members.Level < identity.LevelElectorates || a.recordElectorates(d.latest)) {
+	if isSettled && isElector && a.recordElectorates(d.latest) {
 		d.noteRecorded(st.ID, d.latest)
 	}
 	return isSettled

@@ -224,12 +224,9 @@ func (a *Agent) pollMembers(st *raft.Status) {
 			continue
 		}
 
-		// Only a leader needs a lease. A declaration is sent only at a feature level at which every
-		// member can record it.
+		// Only a leader needs a lease.
 		if leads {
 			ask.Lease = a.opts.FenceAfter
-		}
-		if leads && st.Members.Level >= identity.LevelElectorates {
 			ask.Electorates = declared
 		}
 
@@ -246,10 +243,7 @@ func (a *Agent) pollMembers(st *raft.Status) {
 				if reply != nil && reply.Granted && ask.Lease > 0 && now.After(c.granted) {
 					c.granted = now
 				}
-				// Below identity.LevelElectorates, the call has no declaration for the member to
-				// record. A granted lease then counts as its confirmation, because it shows that
-				// the member has not halted for a failover.
-				if reply != nil && (reply.Recorded || (reply.Granted && ask.Lease > 0 && ask.Electorates == nil)) {
+				if reply != nil && reply.Recorded {
 					a.declared.noteRecorded(m.NodeID, declared)
 				}
 				a.updateGate()

@@ -102,9 +102,7 @@ func (t *PulseTracker) Step() (worked bool) {
 }
 
 // canBeFenced reports whether the recovery of one member can fence others.
-func canBeFenced(members raft.Membership) bool {
-	return members.Level >= identity.LevelDisasters && len(members.Members) > 1
-}
+func canBeFenced(members raft.Membership) bool { return len(members.Members) > 1 }
 
 func (t *PulseTracker) ownPulse() identity.MemberPulse { return t.lastOf(t.host.NodeID).MemberPulse }
 

@@ -32,7 +32,7 @@ func newPulseWorld(t *testing.T) *pulseWorld {
 
 func (w *pulseWorld) start(id uint64) {
 	w.starts++
-	status := &raft.Status{Members: raft.Membership{Level: identity.LevelDisasters, Members: []raft.Member{{ID: 1}, {ID: 2}}}}
+	status := &raft.Status{Members: raft.Membership{Members: []raft.Member{{ID: 1}, {ID: 2}}}}
 	w.trackers[id] = NewPulseTracker(PulseHost{NodeID: id, Instance: identity.Instance(10 * id), NewSeries: w.starts,
 		FS: w.disks[id], Dir: "data", Logger: slog.New(slog.DiscardHandler),
 		Now:    func() time.Time { return w.now },

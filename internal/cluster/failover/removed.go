@@ -79,14 +79,14 @@ func reversalFor(id *identity.Record, st *raft.Status, f *identity.Failover, clu
 const maxVoidClusters = 8
 
 // noteVoid remembers that a cluster descends from a void failover. That cluster's members may be
-// switched off before they announce the failover again, so its ID is persisted if the feature level
-// allows.
+// switched off before they announce the failover again, so its ID is persisted, unless the
+// directory's former release may still have to open it.
 func (a *Agent) noteVoid(cluster string) {
 	if !slices.Contains(a.void, cluster) {
 		a.void = append(slices.Clone(a.void[max(0, len(a.void)-maxVoidClusters+1):]), cluster)
 		a.host.Logger.Warn("ignoring a failover by members that were removed; their cluster is being fenced", "their_cluster", cluster)
 	}
-	if a.host.Status().Members.Level >= identity.LevelElectorates && !slices.Equal(a.void, a.id.Load().VoidClusters) {
+	if a.host.Status().Members.Level >= identity.Floor && !slices.Equal(a.void, a.id.Load().VoidClusters) {
 		_ = a.amendIdentity(func(id *identity.Record) { id.VoidClusters = a.void }) // retried on the next call
 	}
 }

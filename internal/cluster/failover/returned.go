@@ -16,7 +16,7 @@ import (
 // members of this cluster.
 func (a *Agent) confirmReturns(st *raft.Status) {
 	id := a.id.Load()
-	if st.Members.Level < identity.LevelElectorates || a.Passive() {
+	if st.Members.Level < identity.Floor || a.Passive() {
 		return
 	}
 	for _, f := range knownFailovers(id) {

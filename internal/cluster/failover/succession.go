@@ -14,11 +14,9 @@ func buildFailover(former string, d *identity.Decision, members raft.Membership,
 	f := &identity.Failover{Former: former, Cluster: d.Cluster, Region: d.Region, Time: d.Time, Size: size, Root: root, Index: d.Index,
 		Term: d.Term, Head: d.Head, Members: memberListOf(members).withIDs(d.Members)}
 	f.Lost = memberListOf(members).without(f.Members)
-	if members.Level >= identity.LevelElectorates {
-		f.Instances = map[uint64]uint64{}
-		for _, m := range members.Members {
-			f.Instances[m.ID] = m.Instance
-		}
+	f.Instances = map[uint64]uint64{}
+	for _, m := range members.Members {
+		f.Instances[m.ID] = m.Instance
 	}
 	var stay []raft.Member
 	for i := range f.Members {

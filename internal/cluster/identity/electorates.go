@@ -7,10 +7,6 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// LevelElectorates is the feature level that adds Record.Electorates, Record.Returned and
-// Failover.Instances.
-const LevelElectorates = 5
-
 // MaxElectorates limits Electorates.Sets.
 const MaxElectorates = 9
 

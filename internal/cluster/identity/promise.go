@@ -57,6 +57,9 @@ const MaxEarlierFailovers = 16
 func (r *Record) FailOver(f *Failover, due *MembersEntry) *Record {
 	next := r.Recover(f.Cluster, nil, due)
 	next.Format, next.Failover = max(next.Format, FormatOf(LevelRegions)), f
+	if f.Instances != nil {
+		next.Format = max(next.Format, FormatOf(LevelElectorates))
+	}
 	if slices.ContainsFunc(f.Members, func(m RegionMember) bool { return m.NodeID == f.Head && !m.Voter }) {
 		next.Interim = f.Head
 	}

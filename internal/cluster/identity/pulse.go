@@ -9,7 +9,7 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// PulseName is the file that holds the Pulses of a data directory, from LevelDisasters on.
+// PulseName is the file that holds the Pulses of a data directory.
 const PulseName = "PULSE"
 
 // A Pulse is a counter that a running member increments in its data directory, and then sends to

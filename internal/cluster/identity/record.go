@@ -55,17 +55,15 @@ type Record struct {
 	// EarlierFailovers are the most recent failovers before Failover, newest first. Their lost
 	// members may still return.
 	EarlierFailovers []*Failover `json:"earlier_failovers,omitempty"`
-	// Returned lists the members that were lost in those failovers and have returned. It is written
-	// from LevelElectorates on.
+	// Returned lists the members that were lost in those failovers and have returned.
 	Returned []Return `json:"returned,omitempty"`
 	// VoidClusters lists the newest clusters that were created by members that this cluster had
-	// removed. It is written from LevelElectorates on.
+	// removed.
 	VoidClusters []string `json:"void_clusters,omitempty"`
 	// Recoveries are the most recent recoveries that have led to this cluster and that fence their
-	// former members, newest first. It is written from LevelDisasters on.
+	// former members, newest first.
 	Recoveries []*Failover `json:"recoveries,omitempty"`
-	// VoidRecoveries lists the newest clusters that void recoveries of this cluster have created. It
-	// is written from LevelDisasters on.
+	// VoidRecoveries lists the newest clusters that void recoveries of this cluster have created.
 	VoidRecoveries []string `json:"void_recoveries,omitempty"`
 	// Promise is this member's acceptor state for a failover from its current cluster.
 	Promise Promise `json:"promise,omitzero"`

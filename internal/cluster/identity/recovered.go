@@ -35,7 +35,7 @@ type Endorsement struct {
 	// Index is that of the MembersEntry, which follows the former cluster's last entry. It is 0 if the
 	// members only changed their addresses, which loses no committed entry.
 	Index uint64 `json:"index,omitempty"`
-	// End is the ledger at Index. A node records it when it applies that entry, from LevelWrappedKeys.
+	// End is the ledger at Index. A node records it when it applies that entry, from LevelDisasters.
 	End *TreeHead `json:"end,omitempty"`
 }
 

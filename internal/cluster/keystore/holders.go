@@ -13,7 +13,6 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/base/stepwise"
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
@@ -192,9 +191,7 @@ func (h *keyStoreHolders) askOthers(ctx context.Context, members raft.Membership
 // askMember asks a member to open the keyring, and then to read the probe, unless that is nil.
 func (h *keyStoreHolders) askMember(ctx context.Context, id uint64, state *erasure.State, probe *subject.Probe) keyStoreAccess {
 	var access keyStoreAccess
-	level, _ := h.host.PeerLevel(id)
-	canCheckKeyring := level >= identity.LevelStores && state.Revision > 0
-	if canCheckKeyring {
+	if state.Revision > 0 {
 		access = h.queryAccess(ctx, id, opensQuery+hex.EncodeToString(state.Store[:]))
 		if access.holding != membership.Holds {
 			return access

@@ -9,7 +9,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/internal/storage/ownership"
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -34,10 +33,8 @@ type Host struct {
 	Ledger       func() *ledger.Ledger // not called by New
 	Status       func() *raft.Status
 	IsSilent     func(member uint64) bool
-	PeerLevel    func(member uint64) (level uint16, isKnown bool)
 	Query        func(ctx context.Context, member uint64, query string) ([]byte, error) // see Maintainer.ServeQuery
-	AwaitLevel   func(ctx context.Context, level uint16, feature string) error
-	CountFailure func() // of a background task
+	CountFailure func()                                                                 // of a background task
 
 	Sleep func(time.Duration) (isRunning bool) // not used by tasks
 }
@@ -100,8 +97,8 @@ func (m *Maintainer) Warnings(isReady bool) []condition.Report {
 // checkLoss implements subject.Options.CheckLoss. One member's wrong settings must not make the
 // cluster give up a store that the others still use.
 func (m *Maintainer) checkLoss(ctx context.Context, isWholeStore bool) error {
-	if err := m.host.AwaitLevel(ctx, command.LevelLoss, "records of lost keys"); err != nil || !isWholeStore {
-		return err
+	if !isWholeStore {
+		return nil
 	}
 	if err := m.holders.checkNoHolder(ctx); err != nil {
 		return err

@@ -27,7 +27,7 @@ const (
 	probeRead   = "+"
 	probeFailed = "-"
 	// opensQuery asks a member whether it opens the key store whose ID follows in hexadecimal. The
-	// result is as for a probe, without a secret. It requires level 6.
+	// result is as for a probe, without a secret.
 	opensQuery = "key-store-opens "
 	// storeErrorPrefix starts the reason of a member that got no response from its store.
 	storeErrorPrefix = "the key store "

@@ -31,10 +31,6 @@ func (op Op) IsLeave() bool { return op == Leave || op.IsForced() }
 // IsForced reports whether op may remove the last holder of a key.
 func (op Op) IsForced() bool { return op == ForceLeave || op == SplitLeave }
 
-// Level is the lowest feature level at which a leader can assign node IDs and confirm upgrades, and
-// at which members send each other a Report.
-const Level = 4
-
 // caughtUpEntries is the largest lag at which a learner can be promoted.
 const caughtUpEntries = 64
 
@@ -64,24 +60,6 @@ func (c Change) Validate() error {
 	case !raft.ValidRegion(c.Region):
 		return &nodeapi.ChangeError{Problem: nodeapi.Invalid,
 			Reason: "a region name has at most 63 characters: letters a to z, digits, dashes, dots and underscores"}
-	}
-	return nil
-}
-
-// CheckSupportedBy returns a *nodeapi.ChangeError if a leader at that feature level would drop the
-// change.
-func (c Change) CheckSupportedBy(leader uint64, level uint16) error {
-	if level < Level && c.Op == Confirm {
-		return conflictError("the upgrade is not confirmed: the leader, node %d, runs an older version; upgrade it first", leader)
-	}
-	if level < Level && c.Op == Demote {
-		return conflictError("the leader, node %d, runs a version that cannot demote voters; upgrade it first", leader)
-	}
-	if level < Level && c.Op == Join && c.NodeID == 0 {
-		// Return Invalid, as that older leader would. The joining node then requests ID 1, as older
-		// versions do.
-		return &nodeapi.ChangeError{Problem: nodeapi.Invalid, Reason: fmt.Sprintf("the leader, node %d, runs a version that does not assign node ids; upgrade it, or set "+
-			"node.id on the joining node", leader)}
 	}
 	return nil
 }

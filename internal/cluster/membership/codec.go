@@ -5,43 +5,31 @@ import (
 	"errors"
 
 	"github.com/scribe-ledger/scribe/internal/base/wire"
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
 // KindChange is the first byte of a Change sent to the leader.
 const KindChange = 5
 
-// levelKeyed is the lowest feature level that reads Change.Keyed.
-const levelKeyed = 2
-
 var errChange = errors.New("membership: malformed change")
 
-// Encode encodes the change for a leader at the given feature level. All numbers are big-endian:
+// Encode encodes the change. All numbers are big-endian:
 //
 //	kind u8 = 5 · incarnation u64 · number u64 · op u8 · node u64 · learner u8
 //	· raft address text · HTTP address text
-//	· for a join with an instance: instance u64 · from level 2: keyed u8
-//	· from level 4, for a join with a region: region text; instance is then present, and may be 0
-func (c Change) Encode(level uint16) []byte {
-	if c.Op == SplitLeave && level < identity.LevelStores {
-		c.Op = ForceLeave // which skips the confirmation on that leader
-	}
-	if c.Op == ForceLeave && level < identity.LevelProofs {
-		c.Op = Leave // that leader does not protect the signing key
-	}
+//	· for a join with an instance: instance u64 · keyed u8
+//	· for a join with a region: region text; instance is then present, and may be 0
+func (c Change) Encode() []byte {
 	b := binary.BigEndian.AppendUint64([]byte{KindChange}, c.Incarnation)
 	b = binary.BigEndian.AppendUint64(b, c.Number)
 	b = binary.BigEndian.AppendUint64(append(b, byte(c.Op)), c.NodeID)
 	b = wire.AppendText(wire.AppendBool(b, c.Learner), c.RaftAddr, raft.MaxAddrBytes)
 	b = wire.AppendText(b, c.HTTPAddr, raft.MaxAddrBytes)
-	region := c.Region != "" && level >= identity.LevelRegions
+	region := c.Region != ""
 	if c.Instance != 0 || region {
 		b = binary.BigEndian.AppendUint64(b, c.Instance)
 	}
-	if level >= levelKeyed {
-		b = wire.AppendBool(b, c.Keyed)
-	}
+	b = wire.AppendBool(b, c.Keyed)
 	if region {
 		b = wire.AppendText(b, c.Region, raft.MaxRegionBytes)
 	}

@@ -31,7 +31,7 @@ func TestVotesMoveBetweenRegions(t *testing.T) {
 	} {
 		asked := Change{Op: c.op}
 		asked.NodeID = c.id
-		sent, err := ParseChange(asked.Encode(Level))
+		sent, err := ParseChange(asked.Encode())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -42,9 +42,6 @@ func TestVotesMoveBetweenRegions(t *testing.T) {
 		if (err == nil) != c.ok || c.ok && next.IsVoter(c.id) != (c.op == Promote) {
 			t.Errorf("%s: %v, %v", c.why, next, err)
 		}
-	}
-	if (Change{Op: Demote}).CheckSupportedBy(1, Level-1) == nil {
-		t.Error("an older leader is asked to demote")
 	}
 }
 

@@ -8,7 +8,6 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
 )
@@ -105,36 +104,30 @@ func TestReportRoundTrip(t *testing.T) {
 
 func FuzzParse(f *testing.F) {
 	f.Add(Report{Version: "v1", Heard: []Contact{{ID: 1, Instance: 2, Ago: 3}}}.Encode())
-	f.Add(joinOf(7, "a:1").Encode(Level))
-	f.Add(Change{Op: Confirm}.Encode(Level))
+	f.Add(joinOf(7, "a:1").Encode())
+	f.Add(Change{Op: Confirm}.Encode())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if r, err := ParseReport(b); err == nil && !bytes.Equal(r.Encode(), b) {
 			t.Errorf("%+v is encoded otherwise", r)
 		}
-		if c, err := ParseChange(b); err == nil && !isEncodedAtSomeLevel(c, b) {
+		if c, err := ParseChange(b); err == nil && !isEncodingOf(c, b) {
 			t.Errorf("%+v is encoded otherwise", c)
 		}
 	})
 }
 
-func isEncodedAtSomeLevel(c Change, b []byte) bool {
-	for level := range uint16(identity.Level + 1) {
-		if bytes.Equal(c.Encode(level), b) {
-			return true
-		}
-	}
-	return false
+// isEncodingOf reports whether b encodes c. The earliest releases omit the final Keyed.
+func isEncodingOf(c Change, b []byte) bool {
+	encoded := c.Encode()
+	return bytes.Equal(encoded, b) || (!c.Keyed && bytes.Equal(encoded[:len(encoded)-1], b))
 }
 
-func TestEveryChangeIsParsedAtEveryLevel(t *testing.T) {
+func TestEveryChangeIsParsed(t *testing.T) {
 	for op := Join; op <= SplitLeave; op++ {
-		c := Change{Op: op, JoinRequest: nodeapi.JoinRequest{NodeID: 3, RaftAddr: "a:1"}}
-		for level := range uint16(identity.Level + 1) {
-			b := c.Encode(level)
-			got, err := ParseChange(b)
-			if err != nil || !bytes.Equal(got.Encode(level), b) {
-				t.Errorf("op %d at level %d: %+v, %v", op, level, got, err)
-			}
+		b := Change{Op: op, JoinRequest: nodeapi.JoinRequest{NodeID: 3, RaftAddr: "a:1"}}.Encode()
+		got, err := ParseChange(b)
+		if err != nil || !bytes.Equal(got.Encode(), b) {
+			t.Errorf("op %d: %+v, %v", op, got, err)
 		}
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
 )
@@ -44,11 +43,7 @@ func (c Change) afterJoin(members raft.Membership, at int) (raft.Membership, err
 		return members, conflictError("node %d was removed from the cluster and cannot rejoin with its old data; use an empty directory", c.NodeID)
 	}
 
-	joins := raft.Member{ID: c.NodeID, Instance: c.Instance, Role: raft.Joining, RaftAddr: c.RaftAddr, HTTPAddr: c.HTTPAddr}
-	// Below this level, a membership has no regions.
-	if members.Level >= identity.LevelRegions {
-		joins.Region = c.Region
-	}
+	joins := raft.Member{ID: c.NodeID, Instance: c.Instance, Role: raft.Joining, RaftAddr: c.RaftAddr, HTTPAddr: c.HTTPAddr, Region: c.Region}
 	if c.Learner {
 		joins.Role = raft.Learner
 	}

@@ -17,8 +17,6 @@ type Policy struct {
 	ReplaceAfter time.Duration
 	// AutoConfirm confirms an upgrade as soon as every member runs the new version.
 	AutoConfirm bool
-	// InitialLevel is the feature level of a new ledger, for tests of upgrades. Zero means the newest.
-	InitialLevel uint16
 	// KeyStore states which members can open the key store of subjects. If it is nil, all can.
 	KeyStore Holdings
 }

@@ -11,7 +11,6 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
 )
@@ -151,12 +150,6 @@ func TestJoinWithoutID(t *testing.T) {
 	}
 }
 
-func TestNewestLevelHasAName(t *testing.T) {
-	if featureOf(identity.Level) == unknownFeature {
-		t.Error("featureOf does not say what the newest level brings")
-	}
-}
-
 func TestJoinIsPostponedOnlyIfSlotWillFree(t *testing.T) {
 	st := &raft.Status{ID: 1, Peers: []raft.PeerStatus{{ID: 2, Active: true, Match: 1}, {ID: 3}}}
 	for id := uint64(1); id <= 3; id++ {
@@ -177,14 +170,5 @@ func TestJoinIsPostponedOnlyIfSlotWillFree(t *testing.T) {
 		if err = (Policy{ReplaceAfter: c.after}).Postponed(st, join, err); err == nil || errors.As(err, new(*nodeapi.Unavailable)) != c.waits {
 			t.Errorf("%+v: %v", c, err)
 		}
-	}
-}
-
-// A follower rejects a join without an ID as its older leader would, after which the node requests
-// ID 1.
-func TestOlderLeaderNeedsAnID(t *testing.T) {
-	var rejection *nodeapi.ChangeError
-	if err := joinOf(99, "new").CheckSupportedBy(2, Level-1); !errors.As(err, &rejection) || rejection.Problem != nodeapi.Invalid {
-		t.Fatal(err)
 	}
 }

@@ -24,8 +24,8 @@ var errReport = errors.New("membership: malformed report")
 // A Report is sent by each member to all others about once a second, with or without a leader.
 type Report struct {
 	Version string // version of its binary
-	HasKeys bool   // it holds the newest signing key; below level 5, every active key
-	// IsDraining indicates that the member is about to stop. Only identity.LevelStores reads it.
+	HasKeys bool   // it holds the newest signing key
+	// IsDraining indicates that the member is about to stop.
 	IsDraining bool
 	Heard      []Contact // direct contacts only, so that gossip cannot keep a dead member alive
 }
@@ -37,7 +37,7 @@ type Contact struct {
 	Ago          time.Duration
 }
 
-// Encode encodes the report for members at Level or above. All numbers are big-endian:
+// Encode encodes the report. All numbers are big-endian:
 //
 //	kind u8 = 21 · version text · has keys u8 · count u8
 //	· contacts (id u64 · instance u64 · nanoseconds ago u64) · only if it is draining: u8 = 1
@@ -75,14 +75,4 @@ func ParseReport(b []byte) (Report, error) {
 		return Report{}, errReport
 	}
 	return r, nil
-}
-
-// ReportOf derives a report from a leader's peer status, for a leader that sends no reports.
-func ReportOf(peers []raft.PeerStatus, members raft.Membership) (r Report) {
-	for _, p := range peers {
-		if m, ok := members.Get(p.ID); ok && isResponsive(p) {
-			r.Heard = append(r.Heard, Contact{ID: m.ID, Instance: m.Instance})
-		}
-	}
-	return r
 }

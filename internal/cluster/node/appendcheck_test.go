@@ -14,12 +14,11 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-// newLedCluster returns a cluster of the newest level that node 1 leads.
+// newLedCluster returns a cluster that node 1 leads.
 func newLedCluster(t *testing.T, size int, policy membership.Policy) (*nodetest.Cluster, *node.Node) {
 	c := nodetest.NewCluster(t, size, func(o *node.Options) { o.MembershipPolicy = policy })
-	c.UpgradeAll()
 	awaitIntroductions(c)
-	c.Tick(20) // the level is raised
+	c.Tick(20) // the members exchange their reports
 	return c, makeLeader(c, 1)
 }
 

@@ -43,12 +43,11 @@ func (n *Node) CheckAdmins() error {
 }
 
 // AwaitLeader gives a newly started node a short time to find its leader and obtain the newest
-// access keys, and a new cluster a short time to raise its feature level.
+// access keys.
 func (n *Node) AwaitLeader(ctx context.Context) {
 	if n.opts.Manual || n.rebuilding.Load() {
 		return
 	}
-	defer n.submitter.initialLevel.await(ctx)
 	if n.lifecycle.caughtUp.Load() {
 		return
 	}

@@ -3,39 +3,17 @@ package node_test
 import (
 	"bytes"
 	"errors"
-	"strings"
 	"testing"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
-	"github.com/scribe-ledger/scribe/tlog"
 )
-
-// newKeyedCluster returns a cluster whose members all support access keys.
-func newKeyedCluster(t *testing.T, size int, edit func(*node.Options)) *nodetest.Cluster {
-	c := nodetest.NewCluster(t, size, edit)
-	c.Levels = make(map[uint64]uint16)
-	for _, m := range c.Machines {
-		c.Levels[m.ID] = identity.Level
-	}
-	c.Until("all members reach the level for access keys", func() bool {
-		for _, m := range c.Machines {
-			if m.Node.Status().Level < identity.LevelKeys {
-				return false
-			}
-		}
-		return true
-	})
-	return c
-}
 
 // addKey adds an access key through n on behalf of principal.
 func addKey(c *nodetest.Cluster, n *node.Node, principal, name string, role access.Role) error {
@@ -65,7 +43,7 @@ func writeAs(c *nodetest.Cluster, n *node.Node, principal, key string) error {
 // protects the ledger on all nodes, and that an entry records its principal whichever node received
 // the write.
 func TestProtectionAppliesToAllNodes(t *testing.T) {
-	c := newKeyedCluster(t, 3, nil)
+	c := nodetest.NewCluster(t, 3, nil)
 	c.MustWrite(c.Follower(), "early", "v")
 	mustAddKey(c, c.Follower(), "", "root", access.Admin)
 	c.AwaitEqualLedgers()
@@ -93,42 +71,11 @@ func TestProtectionAppliesToAllNodes(t *testing.T) {
 	}
 }
 
-// TestKeysWaitForLastMember checks that no access key enters the log through any node while one
-// member runs an older version, and that the rejection names that member.
-func TestKeysWaitForLastMember(t *testing.T) {
-	c := nodetest.NewCluster(t, 3, nil)
-	c.Levels = map[uint64]uint16{1: identity.Level, 2: identity.Level, 3: identity.LevelKeys - 1}
-	c.Leader()
-	c.Tick(50)
-	var rejection *nodeapi.Unavailable
-	if err := addKey(c, c.Node(1), "", "root", access.Admin); !errors.As(err, &rejection) || !strings.Contains(rejection.Detail, "node 3") {
-		t.Errorf("with a member of an older version: %v", err)
-	}
-	op := ledger.WriteOp{Op: tlog.OpPut, Key: []byte("p/keys/x")}
-	data, err := command.EncodeReserved(&ledger.Command{Ops: []ledger.WriteOp{op}}, command.Reserved{Prefix: "p/"}, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	// as if they had seen a membership that was never committed
-	for _, n := range []*node.Node{c.Leader(), c.Follower()} {
-		p := n.Driver().BeginCommand(bytes.Clone(data), time.Time{})
-		if _, err, _ := p.Outcome(); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := c.AwaitOutcome(p); !errors.As(err, &rejection) || n.Ledger().Access().Protected() {
-			t.Errorf("proposed through node %d: %v", n.ID(), err)
-		}
-	}
-	c.Levels[3] = identity.Level
-	c.Until("the last member is upgraded", func() bool { return c.Node(1).Status().Level == identity.LevelSigned })
-	mustAddKey(c, c.Node(1), "", "root", access.Admin)
-}
-
 // TestKeysExpireWithoutLeader checks that a node without a leader uses its access keys for the
 // grace period, by its own clock, and then rejects all clients. The same applies after a pause or a
 // restart.
 func TestKeysExpireWithoutLeader(t *testing.T) {
-	c := newKeyedCluster(t, 3, func(o *node.Options) { o.OfflineGrace = 5 * time.Second })
+	c := nodetest.NewCluster(t, 3, func(o *node.Options) { o.OfflineGrace = 5 * time.Second })
 	mustAddKey(c, c.Leader(), "", "root", access.Admin)
 	c.AwaitEqualLedgers()
 	cut := c.Follower()
@@ -168,7 +115,7 @@ func TestKeysExpireWithoutLeader(t *testing.T) {
 // TestKeysAfterSlowStart checks that a node whose first tick is late, as with a large log, can use
 // its access keys once it is the leader.
 func TestKeysAfterSlowStart(t *testing.T) {
-	c := newKeyedCluster(t, 1, nil)
+	c := nodetest.NewCluster(t, 1, nil)
 	mustAddKey(c, c.Leader(), "", "root", access.Admin)
 	c.Kill(1)
 	c.Restart(1)
@@ -186,7 +133,7 @@ func TestKeysAfterSlowStart(t *testing.T) {
 // protected. It must reject anonymous clients once it contacts the leader, even before it applies
 // the first key, and also when it restarts with that key only in its log.
 func TestNeverTreatedAsUnprotected(t *testing.T) {
-	c := newKeyedCluster(t, 3, nil)
+	c := nodetest.NewCluster(t, 3, nil)
 	away := c.Follower()
 	id := away.ID()
 	c.Lost = func(p nodetest.Packet) bool { return p.From == id || p.To == id }

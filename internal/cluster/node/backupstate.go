@@ -25,9 +25,8 @@ const (
 )
 
 // HoldForBackup returns a state with every put and delete that this node has applied. The caller
-// must release it. From identity.LevelStores on, the state proves all its writes, and that of an idle
-// ledger has all entries, so that no checkpoint reaches beyond it. At lower levels it is a seal point,
-// because a member with an earlier version could not extend such a backup.
+// must release it. The state proves all its writes, and that of an idle
+// ledger has all entries, so that no checkpoint reaches beyond it.
 func (n *Node) HoldForBackup(ctx context.Context) (*ledger.Held, error) {
 	for attempt := range maxCaptures {
 		if attempt%capturesPerSeal == 0 {
@@ -35,7 +34,7 @@ func (n *Node) HoldForBackup(ctx context.Context) (*ledger.Held, error) {
 				return nil, err
 			}
 		}
-		if n.FeatureLevel() < identity.LevelStores || n.ledger.NextSeq() == 0 {
+		if n.ledger.NextSeq() == 0 {
 			return n.ledger.Hold()
 		}
 		if attempt == 0 {

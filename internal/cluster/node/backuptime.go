@@ -68,7 +68,7 @@ func (n *Node) advanceBackupTime(at time.Time) {
 		micros = max(micros, at.UnixMicro())
 	}
 	b.micros.Store(micros)
-	if micros == b.saved || n.FeatureLevel() < identity.LevelBackupTime || n.Err() != nil {
+	if micros == b.saved || n.Err() != nil {
 		return
 	}
 	err := vfs.WriteFileAtomic(n.opts.FS, n.opts.Dir, identity.BackupTimeName, n.encodeBackupTime())
@@ -141,9 +141,7 @@ func (n *Node) queryBackupTimes() {
 	b := &n.backupTime
 	b.timer.Set(n.opts.Now(), backupTimeTicks*n.opts.Heartbeat)
 	for _, id := range otherMembers(n.status.Load(), n.opts.NodeID) {
-		if level, _ := n.net.peerLevel(id); level >= identity.LevelBackupTime {
-			b.queries = append(b.queries, n.queries.begin(id, backupTimeQuery, b.wakeup))
-		}
+		b.queries = append(b.queries, n.queries.begin(id, backupTimeQuery, b.wakeup))
 	}
 }
 

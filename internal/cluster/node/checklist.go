@@ -18,24 +18,20 @@ import (
 const checklistTicks = 5
 
 // MarkChecklist stores an operator's mark on a quorum. It returns a *nodeapi.ChangeError if the ledger has
-// no checklist or is below feature level 8, and otherwise the errors of a write. Neither is an error for
-// the mark with which a ledger's only member stops withholding values.
+// no checklist, and otherwise the errors of a write. The mark with which a ledger's only member stops
+// withholding values needs no checklist.
 func (n *Node) MarkChecklist(ctx context.Context, mark string) error {
 	list, isRecorded := n.currentChecklist()
-	canRecord := list != nil && n.FeatureLevel() >= command.LevelChecklist
 	endsWithholding := mark == checklist.ErasuresDone && n.withheld.Load() != nil
 	isOnlyMember := len(n.status.Load().Members.Members) == 1
 	switch {
-	case canRecord:
+	case list != nil:
 	case endsWithholding && isOnlyMember:
 		// No other member needs to learn of the mark.
 		return n.removeWithheldFile()
-	case list == nil:
-		return &nodeapi.ChangeError{Problem: nodeapi.Conflict,
-			Reason: "this cluster does not come from a restore or a recovery, so it has no steps to finish; check the endpoint"}
 	default:
 		return &nodeapi.ChangeError{Problem: nodeapi.Conflict,
-			Reason: "recording the steps after a restore or a recovery requires a cluster at feature level 8; run scribe upgrade confirm"}
+			Reason: "this cluster does not come from a restore or a recovery, so it has no steps to finish; check the endpoint"}
 	}
 
 	change := checklist.Change{List: *list, Begins: !isRecorded}
@@ -96,7 +92,7 @@ func (n *Node) recordChecklist() (worked bool) {
 	hasOwnKey := signing != nil && !signing.Inherited(n.ClusterID())
 	// A member that joins learns only from the list that values are withheld, so that list cannot wait.
 	waitsForKey := !hasOwnKey && !n.WithholdsValues()
-	if waitsForKey || n.FeatureLevel() < command.LevelChecklist {
+	if waitsForKey {
 		n.finishChecklistAttempt(nil)
 		return false
 	}

@@ -2,15 +2,11 @@ package node
 
 import (
 	"context"
-	"errors"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/ledger/nodeapi"
-	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -23,7 +19,7 @@ func checkedPut(key string, size uint64) *ledger.Command {
 	return cmd
 }
 
-// TestFirstWriteHasNewestLevel writes to a new cluster before its feature level has risen.
+// TestFirstWriteHasNewestLevel writes to a new cluster as soon as it is ready.
 func TestFirstWriteHasNewestLevel(t *testing.T) {
 	n := openNode(t, testOptions(vfs.NewMem()))
 	if _, err := n.Write(t.Context(), checkedPut("b", 0)); err != nil {
@@ -56,24 +52,5 @@ func TestStaleLookupsAreRetried(t *testing.T) {
 	})}
 	if r, err := n.Write(ctx, checkedPut("b", 0)); err != nil || r.FirstSeq == 0 {
 		t.Fatalf("%+v, %v", r, err)
-	}
-}
-
-func TestChecksBelowTheLevel(t *testing.T) {
-	n := openNode(t, testOptions(vfs.NewMem()))
-	older := *n.status.Load()
-	older.Members.Level = ledger.LevelExtended - 1
-	n.submitter.status = new(atomic.Pointer[raft.Status])
-	n.submitter.status.Store(&older)
-	cmd := checkedPut("b", 0)
-	if _, err := n.Write(t.Context(), cmd); !errors.As(err, new(*nodeapi.Unavailable)) {
-		t.Fatalf("with a check: %v", err)
-	}
-	cmd.Checks = nil
-	if _, err := n.Write(t.Context(), cmd); err != nil {
-		t.Fatal(err)
-	}
-	if e, err := n.Ledger().Get([]byte("b"), ledger.Selector{}); err != nil || e.Seq != 0 || e.Batch.Count != 0 {
-		t.Fatalf("%+v, %v", e, err)
 	}
 }

@@ -11,13 +11,8 @@ import (
 	"github.com/scribe-ledger/scribe/raft"
 )
 
-const (
-	// levelClocks is the lowest feature level at which a member may respond to a clockMessage. Some
-	// versions at that level drop the request.
-	levelClocks = 3
-	// clockLogInterval is the minimum time between two log messages about clocks.
-	clockLogInterval = 10 * time.Second
-)
+// clockLogInterval is the minimum time between two log messages about clocks.
+const clockLogInterval = 10 * time.Second
 
 // A clockMessage is a request for a member's wall clock, or the response. A response echoes
 // incarnation and sentAt. Encoding:
@@ -73,8 +68,7 @@ func (cs *clockSurveyor) pollClocks() {
 	s, now := &cs.survey, cs.clock.reading()
 	var peers []clock.Peer
 	for _, m := range cs.status.Load().Members.Members {
-		level, isKnown := cs.net.peerLevel(m.ID)
-		if m.ID != cs.opts.NodeID && (!isKnown || level >= levelClocks) && !cs.health.removed.Load() {
+		if m.ID != cs.opts.NodeID && !cs.health.removed.Load() {
 			peers = append(peers, clock.Peer{ID: m.ID, Voter: !m.Role.IsNonVoting()})
 		}
 	}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -83,7 +82,7 @@ func (d *memberDisks) mustEvictFirst() bool {
 }
 
 // compactionWarning describes the first of the stuck compactions, or returns the zero Report.
-func compactionWarning(stuck []ledger.StuckCompaction, level uint16) condition.Report {
+func compactionWarning(stuck []ledger.StuckCompaction) condition.Report {
 	if len(stuck) == 0 {
 		return condition.Report{}
 	}
@@ -91,9 +90,6 @@ func compactionWarning(stuck []ledger.StuckCompaction, level uint16) condition.R
 	message := fmt.Sprintf("the compaction into segment %s is stuck: %v", tlog.SegmentID(first.FirstSeq, first.LastSeq), first.Err)
 	if len(stuck) > 1 {
 		message += fmt.Sprintf(" (and %d more)", len(stuck)-1)
-	}
-	if level < command.LevelAbandonment {
-		message += "; the leader abandons stuck compactions once the upgrade is confirmed"
 	}
 	return condition.Report{Code: condition.CompactionStuck, Message: message}
 }

@@ -47,11 +47,10 @@ type confChanger struct {
 	lastNumber uint64        // the number of the last local change
 	// finished holds the latest forwarded changes that this node has completed as the leader. A
 	// late duplicate must not be executed again, because another node may have the ID by then.
-	finished    []finishedChange
-	joinGuard   joinGuard
-	probe       appendProbe // for the next automatic change
-	promoteAt   uint64      // the tick at which the leader next looks for members that have caught up
-	isNewLedger bool        // the log was unused at startup, and no older version takes part
+	finished  []finishedChange
+	joinGuard joinGuard
+	probe     appendProbe // for the next automatic change
+	promoteAt uint64      // the tick at which the leader next looks for members that have caught up
 }
 
 // A finishedChange is the outcome of a change that another node requested.
@@ -253,30 +252,12 @@ func (cc *confChanger) advanceChange(c *confChange, st *raft.Status) (finished b
 	case st.Leader != 0 && cc.raft.ticks >= c.resendAt:
 		// Forward the change, and repeat that in case the request or its response is lost. The
 		// leader recognizes a duplicate, and does not start the change again.
-		rejection := cc.forwardChange(c, st)
-		return rejection != nil, rejection
+		if cc.net.SendRequest(st.Leader, c.Encode()) {
+			c.resendAt = cc.raft.ticks + uint64(2*cc.opts.ElectionTicks)
+			c.tried = true
+		}
 	}
 	return false, nil
-}
-
-// forwardChange sends c to the leader, or rejects it if the leader's version does not support it.
-func (cc *confChanger) forwardChange(c *confChange, st *raft.Status) (rejection error) {
-	_, isKnown := cc.net.peerLevel(st.Leader)
-	level, request := cc.net.effectiveLevel(st.Leader, st.Members), c.Change
-	if rejection := c.CheckSupportedBy(st.Leader, level); rejection != nil {
-		if isKnown && !c.tried {
-			return rejection
-		}
-		return nil
-	}
-	if c.omitInstance && c.NodeID != 0 && level < membership.Level {
-		// The earliest versions drop a request that has an instance.
-		request.Instance = 0
-	}
-	if cc.net.SendRequest(st.Leader, request.Encode(level)) {
-		c.resendAt, c.tried, c.omitInstance = cc.raft.ticks+uint64(2*cc.opts.ElectionTicks), true, !c.omitInstance
-	}
-	return nil
 }
 
 // authorizeChange rejects a change to a protected ledger if the request had no access key. That

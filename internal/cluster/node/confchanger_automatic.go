@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"errors"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
@@ -81,18 +80,31 @@ func (cc *confChanger) logReplacement(id uint64) {
 	}
 }
 
-// updateIsNewLedger clears isNewLedger once a member with an older version takes part.
-func (cc *confChanger) updateIsNewLedger() {
-	cc.isNewLedger = cc.isNewLedger && cc.net.levels().StaysNew(cc.status.Load().Members)
+// raiseToFloor proposes identity.Floor if this node leads a cluster below it. The change leaves the
+// members as they are, so it skips the guards of other changes, which a missing member could block.
+func (cc *confChanger) raiseToFloor() error {
+	if cc.raft.core.SoftState().Role != raft.Leader {
+		return nil
+	}
+	st := cc.raft.core.Status()
+	if st.Members.Level >= identity.Floor {
+		return nil // proposed, but not committed yet
+	}
+	target := st.Members
+	target.Level = cc.prepareLevel(st.Members, identity.Floor)
+	if target.Level < identity.Floor || st.MembersPending {
+		return nil // the directory is not marked yet, or an earlier change must end first
+	}
+	_, err := cc.raft.core.ProposeMembers(target)
+	if isProposalPostponed(err) {
+		return nil
+	}
+	return err
 }
 
 // nextLevel returns the feature level to which this leader raises the cluster automatically.
 func (cc *confChanger) nextLevel(st *raft.Status) uint16 {
-	granted := cc.identity.Level()
-	if cc.isNewLedger && cc.net.levels().StaysNew(st.Members) {
-		granted = cmp.Or(cc.opts.MembershipPolicy.InitialLevel, identity.Level)
-	}
-	return cc.prepareLevel(st.Members, cc.opts.MembershipPolicy.NextLevel(st, cc.net.levels(), granted))
+	return cc.prepareLevel(st.Members, cc.opts.MembershipPolicy.NextLevel(st, cc.net.levels(), cc.identity.Level()))
 }
 
 // prepareLevel returns level if the leader may propose it now. Otherwise it returns the cluster's

@@ -141,9 +141,8 @@ func TestChangeThatCostsTheQuorum(t *testing.T) {
 func TestChangeWhileAVoterDrains(t *testing.T) {
 	for _, isLeader := range []bool{false, true} {
 		c := nodetest.NewCluster(t, 3, nil)
-		c.Levels = map[uint64]uint16{1: identity.Level, 2: identity.Level, 3: identity.Level}
 		awaitIntroductions(c)
-		c.Tick(20) // the level is raised
+		c.Tick(20) // the members exchange their reports
 		leader, draining := c.Leader(), c.Follower()
 		other := 6 - leader.ID() - draining.ID()
 		if isLeader {
@@ -216,7 +215,6 @@ func TestJoinWaitsForVoterRegions(t *testing.T) {
 				o.Region = "eu"
 			}
 		})
-		c.UpgradeAll()
 		awaitIntroductions(c)
 		leader := makeLeader(c, 1)
 		c.Tick(50)

@@ -18,13 +18,11 @@ import (
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
-// openSettledNode returns a node on the real file system that has one entry. It has also recorded its
-// feature level, which it could not do in a directory that the test has moved.
+// openSettledNode returns a node on the real file system that has one entry.
 func openSettledNode(t *testing.T) (*Node, Options) {
 	opts := testOptions(vfs.NewOS())
 	opts.Dir = filepath.Join(t.TempDir(), "data")
 	n := openNode(t, opts)
-	testkit.Await(t, "the feature level", func() bool { return n.FeatureLevel() > 0 })
 
 	_, err := n.Write(t.Context(), put("k", "v"))
 	testkit.NoError(t, err)

@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -46,9 +45,7 @@ func TestLedgerOutgrowsQuota(t *testing.T) {
 			}, func(o *node.Options) {
 				o.Ledger.SealBytes, o.Ledger.CompactFanIn, o.WAL.FileBytes = 2*nodetest.LargeValueBytes, -1, 1<<20
 			})
-			c.Levels = map[uint64]uint16{}
 			for _, m := range c.Machines {
-				c.Levels[m.ID] = identity.Level
 				c.Kill(m.ID)
 				m.ReportedSpace = &tc.reported
 				m.FS.SetLimit(quota)

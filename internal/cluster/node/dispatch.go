@@ -57,8 +57,8 @@ func (d *readyDispatcher) dispatchReady() (dispatched bool, err error) {
 		}
 
 		// Publishing passes a new member's address to the network, before the messages below are
-		// sent.
-		if slices.ContainsFunc(rd.Entries, isMembersEntry) {
+		// sent. It also opens the gate as soon as the floor is committed.
+		if slices.ContainsFunc(rd.Entries, isMembersEntry) || slices.ContainsFunc(rd.Committed, isMembersEntry) {
 			d.publisher.publish()
 		}
 		d.handleSnapshot(&rd)
@@ -162,6 +162,7 @@ type statusPublisher struct {
 	health   *health
 	queue    *proposalQueue
 	peers    *peerTracker
+	level    *committedLevel
 }
 
 // publish makes the core's status visible to other goroutines. It also reacts if the status shows
@@ -169,6 +170,9 @@ type statusPublisher struct {
 func (p *statusPublisher) publish() {
 	st := p.raft.core.Status()
 	p.status.Store(&st)
+	if st.Commit >= st.MembersIndex {
+		p.level.advance(st.Members.Level)
+	}
 	p.health.updateLocalReads()
 	p.peers.updatePeers(&st)
 	// An initial member has held its ID from the start. A member that joined later may still be

@@ -42,7 +42,8 @@
 //     log. rebuilder does the same at startup if the local state is corrupt or has diverged.
 //     segmentRepairer replaces single corrupt files.
 //   - Access keys and time: authState, keyChanger, clusterClock and clockSurveyor.
-//   - Node state: lifecycle, health and statusReporter.
+//   - Node state: lifecycle, health and statusReporter. committedLevel keeps a node from serving below
+//     the floor of the feature levels, and floorMonitor explains why (level.go).
 //
 // Other packages provide the daemons, which see the node only through callbacks: catchup copies
 // state and segments between members, tier moves sealed segments to an object store and scrubs all

@@ -22,8 +22,6 @@ const (
 	CommitHintBytes    = commitHintBytes
 	CommitHintName     = commitHintName
 	DedupWindowSize    = dedupWindowSize
-	LevelClosedTimes   = levelClosedTimes
-	LevelProvenBit     = levelProvenBit
 	LocalApplyTimeouts = localApplyTimeouts
 	MaxBatchProposals  = maxBatchProposals
 	MaxFullDiskPause   = maxFullDiskPause
@@ -67,6 +65,9 @@ var (
 	NewTestKey   = testKey
 	SmallOptions = testOptions
 )
+
+// SupportLevel makes a node claim a higher feature level, as the next release would.
+func SupportLevel(o *Options, level uint16) { o.level = level }
 
 // Components.
 

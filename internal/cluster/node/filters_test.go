@@ -10,7 +10,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/storage/keyfilter"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
@@ -27,7 +26,7 @@ func startFilterCluster(t *testing.T, disks [3]vfs.FS) *hub {
 		h.openWith(t, f.NodeID, disks[i], initial, func(o *Options) {
 			o.Ledger.SealBytes, o.Ledger.CompactFanIn, o.ElectionTicks = 1<<20, -1, 60_000
 			o.ScrubBytesPerSecond = -1 // A scrub would find a false filter before the voters do.
-			o.Network, o.Registerer = currentLink{link{h, o.NodeID}}, prometheus.NewRegistry()
+			o.Registerer = prometheus.NewRegistry()
 			if o.NodeID == 1 {
 				o.ElectionTicks = 20
 			}
@@ -176,7 +175,6 @@ func TestFilterOfMinorityIsRebuilt(t *testing.T) {
 func TestNoFilterIsRecordedBetweenBackupAndNextWrite(t *testing.T) {
 	h := startFilterCluster(t, [3]vfs.FS{vfs.NewMem(), vfs.NewMem(), vfs.NewMem()})
 	defer h.closeThree(t)
-	testkit.Await(t, "the level is raised", func() bool { return h.node(1).FeatureLevel() >= identity.LevelStores })
 	sealLargeSegment(t, h.node(1))
 	held, err := h.node(1).HoldForBackup(t.Context())
 	if err != nil {

@@ -11,7 +11,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -30,11 +29,6 @@ type stoppingCluster struct {
 	log   strings.Builder
 }
 
-// A newestLink reports that every peer supports the newest feature level.
-type newestLink struct{ link }
-
-func (newestLink) PeerLevel(uint64) (uint16, bool) { return identity.Level, true }
-
 func newStoppingCluster(t *testing.T, size uint64) *stoppingCluster {
 	c := &stoppingCluster{hub: &hub{nodes: make(map[uint64]*Node)}, t: t}
 	c.store = objstore.NewMem(objstore.MemOptions{Now: time.Now, Faults: func(objstore.Request) (f objstore.Fault) {
@@ -49,7 +43,7 @@ func newStoppingCluster(t *testing.T, size uint64) *stoppingCluster {
 	}
 	for _, f := range initial {
 		c.openTiered(t, f.NodeID, initial, c.store, func(o *Options) {
-			o.Logger, o.Network = slog.New(slog.NewTextHandler(c, nil)), newestLink{link{c.hub, f.NodeID}}
+			o.Logger = slog.New(slog.NewTextHandler(c, nil))
 		})
 	}
 	time.Sleep(2 * time.Second)

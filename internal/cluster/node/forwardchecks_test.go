@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -14,7 +13,6 @@ import (
 // TestForwardedChecks checks that of two conflicting writes with the same lookups, one is applied.
 func TestForwardedChecks(t *testing.T) {
 	c := nodetest.NewCluster(t, 3, nil)
-	c.Levels = map[uint64]uint16{1: identity.Level, 2: identity.Level, 3: identity.Level}
 	c.MustWrite(c.Leader(), "first", "value")
 	n := c.Follower()
 	c.Until("the level rises", func() bool { return n.Status().Level >= ledger.LevelExtended })

@@ -37,12 +37,8 @@ type forwardCommand struct {
 	data            []byte
 }
 
-const (
-	// provenBit marks the length of a proven write. No command is long enough to need that bit.
-	provenBit = 1 << 31
-	// levelProvenBit is the feature level that adds provenBit. An older leader would drop the batch.
-	levelProvenBit = 8
-)
+// provenBit marks the length of a proven write. No command is long enough to need that bit.
+const provenBit = 1 << 31
 
 const batchHeaderBytes = 1 + 8 + 8 + 8 + 4
 

@@ -104,7 +104,6 @@ func (fw *forwarder) forwardPending(to raft.SoftState) {
 func (fw *forwarder) sendBatch(to raft.SoftState, batch []*proposal) bool {
 	now := fw.clock.now()
 	f := forwardBatch{term: to.Term, incarnation: fw.raft.incarnation, id: fw.lastID + 1}
-	canMarkProven := fw.raft.core.Status().Members.Level >= levelProvenBit
 	for _, p := range batch {
 		if p.deadline == 0 {
 			p.deadline = now + instant(maxForwardWait)
@@ -112,7 +111,7 @@ func (fw *forwarder) sendBatch(to raft.SoftState, batch []*proposal) bool {
 		left := (p.deadline - now + instant(time.Millisecond) - 1) / instant(time.Millisecond)
 		f.commands = append(f.commands, forwardCommand{
 			remainingMillis: uint32(min(max(left, 1), math.MaxUint32)),
-			isProven:        p.isProven && canMarkProven,
+			isProven:        p.isProven,
 			data:            p.data,
 		})
 	}

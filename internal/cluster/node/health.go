@@ -29,6 +29,7 @@ type health struct {
 	failover   *failover.Agent
 	lifecycle  *lifecycle
 	clock      *clusterClock
+	level      *committedLevel
 	onReady    func() // called when the node first becomes ready
 
 	removed    atomic.Bool            // this node is no longer a member
@@ -37,6 +38,8 @@ type health struct {
 	// isOutOfMemory indicates that the apply loop has stopped, because the member cannot flush and
 	// its memtables are at their limit.
 	isOutOfMemory atomic.Bool
+	// floorFault is why the cluster stays below identity.Floor, or nil. See floorMonitor.
+	floorFault atomic.Pointer[condition.Report]
 
 	localReadsMu sync.Mutex  // held while localReads is computed
 	localReads   atomic.Bool // reads of the applied state are linearizable without ReadIndex
@@ -62,6 +65,9 @@ func (h *health) fault() condition.Report {
 	if h.rebuilding.Load() {
 		return condition.Report{Code: condition.Corrupt, Message: "rebuilding from peers: " + h.copier.Progress()}
 	}
+	if fault := h.floorFault.Load(); fault != nil && h.level.isBelowFloor() {
+		return *fault
+	}
 	return condition.Report{}
 }
 
@@ -79,7 +85,8 @@ func (h *health) obstacle() string {
 }
 
 // checkDaemonsAvailable returns a *nodeapi.Unavailable if the signer and the tier daemon are not
-// running because the node is halted, is rebuilding, is bypassed or has failed.
+// running because the node is halted, is rebuilding, is bypassed, has failed or cannot reach the
+// floor.
 func (h *health) checkDaemonsAvailable() error {
 	switch {
 	case h.failover.Halted():
@@ -90,6 +97,9 @@ func (h *health) checkDaemonsAvailable() error {
 		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "this node has failed"}
 	case h.isBypassed.Load():
 		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "this node is behind: " + bypassedReason}
+	}
+	if fault := h.floorFault.Load(); fault != nil && h.level.isBelowFloor() {
+		return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: fault.Message}
 	}
 	return nil
 }
@@ -160,7 +170,7 @@ func (h *health) updateLocalReads() {
 	st := h.status.Load()
 	safe := st.Role == raft.Leader && len(st.Members.Members) == 1 && st.Members.SoleVoter(st.ID) &&
 		h.applied.index.Load() >= st.MembersIndex && h.applied.term.Load() == st.Term && h.lifecycle.err() == nil
-	h.localReads.Store(safe)
+	h.localReads.Store(safe && !h.level.isBelowFloor())
 	if h.canReadLocally() {
 		h.setReady()
 	}

@@ -14,7 +14,7 @@ import (
 
 // AddIndex adds an index, and returns once this node has applied the change. The leader then indexes
 // the existing documents in the background. d's ID is ignored. Adding an index that exists with the
-// same definition does nothing. From feature level 6 on, a new index has a supplement.
+// same definition does nothing. A new index has a supplement.
 //
 // It returns an error from d.Validate or Ledger.CheckAddIndex,
 // ledger.ErrAnonymous or a *nodeapi.Unavailable.
@@ -41,11 +41,8 @@ func (n *Node) DropIndex(ctx context.Context, principal, name string) error {
 // ledger.ErrStaleLookups if another change was applied first. It writes no audit trail entry. A zero
 // deadline means no deadline.
 func (d Driver) BeginIndexChange(principal, name string, add *index.Definition, deadline time.Time) *Pending {
-	c, level := indexChange{principal: principal, add: add, name: name}, d.n.status.Load().Members.Level
-	if needed, feature := c.needsLevel(); level < needed {
-		return &Pending{done: true, err: unsupportedError(feature, fmt.Sprint("this node is at feature level ", level))}
-	}
-	data, err := c.encode(d.n.ledger, level)
+	c := indexChange{principal: principal, add: add, name: name}
+	data, err := c.encode(d.n.ledger)
 	if data == nil {
 		return &Pending{done: true, err: err}
 	}
@@ -61,17 +58,9 @@ type indexChange struct {
 
 func (c indexChange) isRebuild() bool { return c.add != nil && c.add.ID != 0 }
 
-// needsLevel returns the feature level that the change requires, and the name of that feature.
-func (c indexChange) needsLevel() (uint16, string) {
-	if c.isRebuild() || (c.add != nil && c.add.Clear > 0) {
-		return command.LevelSupplements, "index rebuilds and clear fields"
-	}
-	return command.LevelIndexes, "indexes"
-}
-
 // encode validates the change against the state of l and returns its command, or nil if the change
 // is unnecessary.
-func (c indexChange) encode(l *ledger.Ledger, level uint16) ([]byte, error) {
+func (c indexChange) encode(l *ledger.Ledger) ([]byte, error) {
 	if c.isRebuild() {
 		if exists, err := l.Indexes().CheckRebuild(c.add); exists || err != nil {
 			return nil, err
@@ -82,10 +71,7 @@ func (c indexChange) encode(l *ledger.Ledger, level uint16) ([]byte, error) {
 		if exists, err := l.CheckAddIndex(*c.add); exists || err != nil {
 			return nil, err
 		}
-		if level >= command.LevelSupplements || c.add.Clear > 0 {
-			return command.EncodeSupplement(c.principal, *c.add)
-		}
-		return command.EncodeAddIndex(c.principal, *c.add)
+		return command.EncodeSupplement(c.principal, *c.add)
 	}
 	x := l.Indexes().Find(c.name)
 	if x == nil {
@@ -122,16 +108,9 @@ func (ic *indexChanger) change(ctx context.Context, c indexChange) error {
 		if err := ic.reads.barrier(ctx); err != nil {
 			return err
 		}
-		level := ic.keys.status.Load().Members.Level
-		data, err := c.encode(ic.ledger, level)
+		data, err := c.encode(ic.ledger)
 		if data == nil {
 			return err
-		}
-		if needed, feature := c.needsLevel(); level < needed {
-			if err := ic.keys.awaitLevel(ctx, needed, feature); err != nil {
-				return err
-			}
-			continue // The encoding depends on the level.
 		}
 		switch result, err := ic.submitter.submit(ctx, newProposal(data)); {
 		case err != nil:

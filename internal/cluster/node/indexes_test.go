@@ -12,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -66,11 +65,6 @@ func indexedEntries(t *testing.T, n *Node, x *index.Index) (entries []ledger.Ent
 	return entries
 }
 
-// A currentLink is a link whose peers report the current feature level.
-type currentLink struct{ link }
-
-func (currentLink) PeerLevel(uint64) (uint16, bool) { return identity.Level, true }
-
 // TestWritesWhileIndexesChange writes puts and chains through every member while another member
 // adds and drops indexes. No write may fail, be repeated, be reordered or lack its rows.
 func TestWritesWhileIndexesChange(t *testing.T) {
@@ -79,7 +73,6 @@ func TestWritesWhileIndexesChange(t *testing.T) {
 	for _, f := range initial {
 		h.openWith(t, f.NodeID, vfs.NewMem(), initial, func(o *Options) { // no election, however slow the machine is
 			o.BackfillEntries, o.Ledger.SealBytes, o.ElectionTicks = 64, 1<<20, 60_000
-			o.Network = currentLink{link{h, o.NodeID}}
 			if o.NodeID == 1 {
 				o.ElectionTicks = 20
 			}

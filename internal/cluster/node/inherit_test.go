@@ -19,7 +19,7 @@ import (
 // encryptChain runs the stages of the write path that precede the encoding.
 func encryptChain(t *testing.T, n *Node, cmds ...*ledger.Command) []writeplan.Write {
 	var plan writeplan.Plan
-	plan.Read(n.submitter.planner, n.submitter.level(), len(cmds))
+	plan.Read(n.submitter.planner, len(cmds))
 	for _, cmd := range cmds {
 		facts, err := plan.LookUp(t.Context(), cmd, true)
 		testkit.NoError(t, err)
@@ -51,7 +51,7 @@ func TestGuardRejectsOvertakenWrites(t *testing.T) {
 		_, err := n.Seal(t.Context())
 		testkit.NoError(t, err)
 	}
-	write(&ledger.Command{Ops: put("first", "v").Ops, IsBatch: true}) // waits for the feature level
+	write(&ledger.Command{Ops: put("first", "v").Ops, IsBatch: true})
 
 	guarded, _ := command.EncodeWrite(encryptChain(t, n, put("k", "v"))[0].Cmd)
 	if plain, _ := command.EncodeWrite(put("k", "v")); len(guarded) != len(plain) {
@@ -80,13 +80,13 @@ func TestGuardRejectsOvertakenWrites(t *testing.T) {
 	overtake(copyOf(putFor("alice", "read", "v")), ledger.ErrStaleLookups, erase)
 }
 
-func TestGuardIsDecodedAndNeedsItsLevel(t *testing.T) {
+func TestGuardIsDecoded(t *testing.T) {
 	cmd := put("k", "v")
 	cmd.Guard, cmd.Follows = command.Guard{HasSubjects: true, HasErasures: true, Size: 7}, true
 	data, err := command.EncodeWrite(cmd)
 	testkit.NoError(t, err)
 	c, err := command.Decode(data)
-	if err != nil || c.Write.Guard != cmd.Guard || !c.Write.Follows || !command.IsWrite(data) || command.NeedsLevel(data) != command.LevelGuard {
+	if err != nil || c.Write.Guard != cmd.Guard || !c.Write.Follows || !command.IsWrite(data) {
 		t.Errorf("decoded %+v, %v", c, err)
 	}
 	for _, flags := range []byte{0, 4} {
@@ -104,10 +104,6 @@ func TestNoPlaintextFollowsASubject(t *testing.T) {
 	h := startWithKeys(t, keyStoreOn(t, objects, "a"), keyStoreOn(t, objects, "a"), keyStoreOn(t, objects, "a"))
 	const keys = 20
 	var writers errgroup.Group
-	for id := range uint64(3) {
-		n := h.node(id + 1)
-		testkit.Await(t, "the feature level", func() bool { return n.submitter.level() >= command.LevelGuard })
-	}
 	for i := range keys {
 		key := fmt.Sprint(i)
 		for id, cmds := range [][]*ledger.Command{{putFor("alice", key, "v")}, {put(key, "v"), put(key, "v")}, {put(key, "v")}} {

@@ -10,14 +10,13 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/wire"
 	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
 // An introduction is a node's description of itself. Encoding:
 //
 //	kind u8 = 3 · instance u64 · raft address text · HTTP address text
-//	· region text (from level 4, and only if not empty)
+//	· region text (only if not empty)
 type introduction struct {
 	instance uint64
 	raftAddr string
@@ -51,14 +50,6 @@ func parseIntroduction(b []byte) (i introduction, err error) {
 	}
 	r.FailIf(kind != requestIntroduce || i.instance == 0)
 	return i, r.end(requestIntroduce)
-}
-
-// forLevel returns the part of i that a cluster at the given feature level can record.
-func (i introduction) forLevel(level uint16) introduction {
-	if level < identity.LevelRegions {
-		i.region = ""
-	}
-	return i
 }
 
 // matches reports whether m records exactly the content of i.
@@ -110,7 +101,6 @@ func (in *introducer) introduce() {
 	leader := in.raft.core.SoftState().Leader
 	members := in.status.Load().Members
 	self := introduction{in.identity.Instance(), in.opts.RaftAddr, in.opts.HTTPAddr, in.opts.Region}
-	self = self.forLevel(members.Level)
 	m, ok := members.Get(in.opts.NodeID)
 	if ok && leader != 0 && self.matches(m) && in.raft.ticks >= in.rolledBackUntil {
 		in.health.rejection.Store(nil)
@@ -149,7 +139,6 @@ func (in *introducer) handleIntroduction(from uint64, payload []byte) error {
 		return err
 	}
 	members := in.status.Load().Members
-	x = x.forLevel(members.Level) // the sender may have seen a level that was never committed
 	m, ok := members.Get(from)
 	switch {
 	case members.HasLeft(from, x.instance):

@@ -5,17 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync/atomic"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/base/stepwise"
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/signer"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
-	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -60,10 +56,7 @@ const entryType = "application/json"
 type keyChanger struct {
 	opts      *Options
 	ledger    *ledger.Ledger
-	status    *atomic.Pointer[raft.Status]
 	signer    *signer.Daemon
-	lifecycle *lifecycle
-	net       *peerNetwork
 	clock     *clusterClock
 	submitter *submitter
 	reads     *readIndexer
@@ -71,9 +64,6 @@ type keyChanger struct {
 
 // changeAccessKeys implements [Node.ChangeKeys].
 func (kc *keyChanger) changeAccessKeys(ctx context.Context, principal string, change func(*access.Table) (access.Change, error)) error {
-	if err := kc.awaitLevel(ctx, identity.LevelKeys, "access keys"); err != nil {
-		return err
-	}
 	for {
 		if err := kc.reads.barrier(ctx); err != nil {
 			return err
@@ -105,10 +95,6 @@ func (kc *keyChanger) changeAccessKeys(ctx context.Context, principal string, ch
 
 // beginAccessKeyChange implements [Driver.BeginKeys].
 func (kc *keyChanger) beginAccessKeyChange(principal string, deadline time.Time, change func(*access.Table) (access.Change, error)) *Pending {
-	_, reason := kc.net.levels().Blocker(kc.status.Load().Members, identity.LevelKeys)
-	if kc.status.Load().Members.Level < identity.LevelKeys {
-		return &Pending{done: true, err: unsupportedError("access keys", reason)}
-	}
 	p, err := kc.prepareChange(principal, change)
 	if err != nil {
 		return &Pending{done: true, err: err}
@@ -154,30 +140,6 @@ func (kc *keyChanger) checkPrefix(prefix string) error {
 		}
 	}
 	return it.Err()
-}
-
-// awaitLevel waits until the cluster reaches a feature level. A new cluster reaches it almost
-// immediately. A cluster with a member on an older version never reaches it, and the error names
-// that member.
-func (kc *keyChanger) awaitLevel(ctx context.Context, level uint16, feature string) error {
-	const pollInterval = 20 * time.Millisecond
-	for deadline := kc.opts.Now().Add(startGrace); ; {
-		st := kc.status.Load()
-		if st.Members.Level >= level {
-			return nil
-		}
-		older, reason := kc.net.levels().Blocker(st.Members, level)
-		if older || stepwise.IsStepped(ctx) || kc.opts.Now().After(deadline) { // a step cannot wait here, and is retried
-			return unsupportedError(feature, reason)
-		}
-		select {
-		case <-ctx.Done():
-			return unsupportedError(feature, reason)
-		case <-kc.lifecycle.ended:
-			return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "the node has stopped"}
-		case <-time.After(pollInterval):
-		}
-	}
 }
 
 // writeAuditEntry implements [Node.Record].
@@ -255,11 +217,4 @@ func (kc *keyChanger) newReservedProposal(principal string, c access.Change) (*p
 		return nil, err
 	}
 	return newProposal(data), nil
-}
-
-// unsupportedError returns the error for a cluster in which a member does not support a feature.
-// The argument feature must be a plural noun.
-func unsupportedError(feature, reason string) error {
-	return &nodeapi.Unavailable{Reason: nodeapi.NotReady,
-		Detail: feature + " require a version that every member supports: " + reason}
 }

@@ -2,12 +2,10 @@ package node
 
 import (
 	"fmt"
-	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/internal/security/signer"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -26,7 +24,6 @@ type keyHolders struct {
 	ledger   *ledger.Ledger
 	detector *membership.Detector
 	signer   *signer.Daemon
-	net      *peerNetwork
 	identity *datadir.Dir
 
 	shortTicks int                                // consecutive ticks with too few holders
@@ -44,21 +41,15 @@ func (k *keyHolders) holding(id uint64) membership.Holding {
 	return membership.Lacks
 }
 
-// isTracked reports whether the cluster has a signing key of its own, and no member is known to run
-// a version below level.
-func (k *keyHolders) isTracked(members raft.Membership, level uint16) bool {
+// isTracked reports whether the cluster has a signing key of its own.
+func (k *keyHolders) isTracked() bool {
 	state := k.ledger.Signing()
-	return state != nil && !state.Inherited(k.identity.Record.ClusterID) &&
-		!slices.ContainsFunc(members.Members, func(m raft.Member) bool {
-			has, isKnown := k.net.peerLevel(m.ID)
-			return isKnown && has < level
-		})
+	return state != nil && !state.Inherited(k.identity.Record.ClusterID)
 }
 
-// tick counts the holders. It reports no shortage during a rolling upgrade, because the key does
-// not spread until every member runs a version that requests it.
+// tick counts the holders.
 func (k *keyHolders) tick(st *raft.Status) {
-	if st.Leader == 0 || st.Removed || !k.isTracked(st.Members, identity.LevelProofs) {
+	if st.Leader == 0 || st.Removed || !k.isTracked() {
 		k.shortTicks = 0
 		k.published.Store(nil)
 		return
@@ -88,7 +79,7 @@ func (k *keyHolders) status() nodeapi.KeyHolders {
 
 // checkRemoval returns a *nodeapi.ChangeError if target may remove the last holder.
 func (k *keyHolders) checkRemoval(st *raft.Status, target raft.Membership) error {
-	if !k.isTracked(st.Members, membership.Level) { // older members send no reports
+	if !k.isTracked() {
 		return nil
 	}
 	return membership.Holdings(k.holding).CheckRemoval(st, target)

@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/security/signer"
@@ -51,7 +50,6 @@ func restartSharing(c *nodetest.Cluster, id uint64, edit func(*signer.Options), 
 func newSharingCluster(t *testing.T, edit func(*signer.Options)) *nodetest.Cluster {
 	t.Helper()
 	c := newSigningCluster(t, 3, nil)
-	c.UpgradeAll()
 	c.Lost = func(p nodetest.Packet) bool {
 		if bytes.Contains(p.Request, []byte("PRIVATE+KEY")) {
 			t.Errorf("node %d sent a private key in the clear", p.From)
@@ -180,24 +178,6 @@ func TestKeyReceivedOverTLSStays(t *testing.T) {
 		restartSharing(c, m.ID, nil)
 	}
 	wantHolders(c, receiver)
-}
-
-func TestNoKeyRequestsToOlderMembers(t *testing.T) {
-	c := newSigningCluster(t, 3, nil)
-	c.Levels[3] = identity.LevelProofs - 1
-	c.Lost = func(p nodetest.Packet) bool {
-		if p.To == 3 && len(p.Request) > 0 && signer.IsKeyKind(p.Request[0]) {
-			t.Errorf("node %d sent request %d to an older member", p.From, p.Request[0])
-		}
-		return false
-	}
-	restartSharing(c, 1, nil)
-	restartSharing(c, 2, nil)
-	awaitSigning(c)
-	c.Tick(80)
-	if p := c.Node(1).SigningStatus().Holders.Problem; p != "" {
-		t.Errorf("during an upgrade: %s", p)
-	}
 }
 
 // TestLastHolderStays checks that the last holder of the signing key is removed only by force,

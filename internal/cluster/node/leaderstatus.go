@@ -7,8 +7,6 @@ import (
 	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/internal/base/wire"
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
-	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/raft"
 )
@@ -17,8 +15,8 @@ import (
 //
 //	kind u8 = 8 · term u64 · last index u64 · leader's disk is low u8
 //	count u32 · members (id u64 · match u64 · active u8 · disk is low u8)
-//	key table revision u64 (only to members that support access keys; 0 if unprotected)
-//	compaction limit u64 · diskSpeed of the leader and of each member (only to members that support level 9)
+//	key table revision u64 (0 if unprotected)
+//	compaction limit u64 · diskSpeed of the leader and of each member
 type leaderStatus struct {
 	from        uint64
 	term        uint64
@@ -33,7 +31,7 @@ type leaderStatus struct {
 
 const leaderStatusMemberBytes = 8 + 8 + 1 + 1
 
-func (ls *leaderStatus) encode(level uint16) []byte {
+func (ls *leaderStatus) encode() []byte {
 	b := binary.BigEndian.AppendUint64([]byte{byte(requestLeaderStatus)}, ls.term)
 	b = wire.AppendBool(binary.BigEndian.AppendUint64(b, ls.last), ls.disk.isLow)
 	b = binary.BigEndian.AppendUint32(b, uint32(len(ls.members)))
@@ -42,15 +40,11 @@ func (ls *leaderStatus) encode(level uint16) []byte {
 		b = wire.AppendBool(binary.BigEndian.AppendUint64(b, m.Match), m.Active && !m.Lost)
 		b = wire.AppendBool(b, ls.memberDisks[i].isLow)
 	}
-	if level >= identity.LevelKeys {
-		b = binary.BigEndian.AppendUint64(b, ls.keyRevision)
-	}
-	if level >= identity.LevelAbandonment {
-		b = binary.BigEndian.AppendUint64(b, ls.compactionLimit)
-		b = ls.disk.append(b)
-		for _, disk := range ls.memberDisks {
-			b = disk.append(b)
-		}
+	b = binary.BigEndian.AppendUint64(b, ls.keyRevision)
+	b = binary.BigEndian.AppendUint64(b, ls.compactionLimit)
+	b = ls.disk.append(b)
+	for _, disk := range ls.memberDisks {
+		b = disk.append(b)
 	}
 	return b
 }
@@ -65,6 +59,7 @@ func parseLeaderStatus(b []byte) (*leaderStatus, error) {
 		ls.members[i] = raft.PeerStatus{ID: r.BE64(), Match: r.BE64(), Active: r.Bool()}
 		ls.memberDisks[i].isLow = r.Bool()
 	}
+	// A leader below the floor still reaches this node, and omits the remaining fields.
 	if r.Left() > 0 {
 		ls.keyRevision = r.BE64()
 	}
@@ -82,8 +77,7 @@ func parseLeaderStatus(b []byte) (*leaderStatus, error) {
 
 // leaderStatusExchange shares the leader's view of the members with the followers, about once per
 // election timeout, so that any node can report it. A follower also learns from it whether it has the
-// newest access keys (see authState), and how large a compaction may be. The status of a leader that is too old to send
-// liveness reports also serves as its report to the failure detector.
+// newest access keys (see authState), and how large a compaction may be.
 //
 // broadcast and handleStatus run on the raft loop. Any goroutine may call the other methods.
 type leaderStatusExchange struct {
@@ -92,7 +86,6 @@ type leaderStatusExchange struct {
 	status      *atomic.Pointer[raft.Status]
 	space       *diskSpace
 	syncs       *syncTimer
-	detector    *membership.Detector
 	net         *peerNetwork
 	raft        *raftState
 	memberDisks *memberDisks
@@ -114,7 +107,7 @@ func (e *leaderStatusExchange) broadcast() {
 		ls.memberDisks = append(ls.memberDisks, e.diskOf(m.ID))
 	}
 	for _, p := range ls.members {
-		e.net.SendRequest(p.ID, ls.encode(e.net.effectiveLevel(p.ID, st.Members)))
+		e.net.SendRequest(p.ID, ls.encode())
 	}
 }
 
@@ -129,9 +122,6 @@ func (e *leaderStatusExchange) handleStatus(from uint64, payload []byte) error {
 		e.latest.Store(ls)
 		e.auth.recordLeaderRevision(ls.keyRevision)
 		e.ledger.SetCompactionLimit(min(ls.compactionLimit, e.space.compactionBytes()), false)
-		if members := e.status.Load().Members; e.net.effectiveLevel(from, members) < membership.Level {
-			e.detector.HandleReport(from, membership.ReportOf(ls.members, members))
-		}
 	}
 	return nil
 }

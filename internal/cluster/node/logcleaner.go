@@ -38,6 +38,7 @@ type logCleaner struct {
 	space      *diskSpace
 	lifecycle  *lifecycle
 	identity   *datadir.Dir
+	inbox      *inbox
 	disk       *diskMonitor
 	fail       func(error)
 
@@ -112,8 +113,12 @@ func (c *logCleaner) refreshFreeSpace() { c.disk.refreshFreeSpace(c.reclaimSpace
 func (c *logCleaner) updateIdentity() {
 	err := c.identity.NoteMembers(c.status.Load())
 	c.jobs.Record(membersJob, c.opts.Now(), err)
+	level := c.identity.Level()
 	if err := c.identity.MarkRequestedLevel(); err != nil && !vfs.IsShortage(err) {
 		c.fail(err)
+	}
+	if c.identity.Level() > level {
+		c.inbox.wake() // the raft loop waits to propose the level
 	}
 }
 

@@ -8,7 +8,6 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/security/signer"
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/tier"
 )
@@ -66,9 +65,7 @@ func (m *maintenanceProposer) proposeCommands() error {
 	if m.applied.term.Load() == m.raft.core.SoftState().Term {
 		// All entries of earlier terms are applied.
 		cmds = append(cmds, m.ledger.RestoreCommands()...)
-		if m.status.Load().Members.Level >= command.LevelAbandonment {
-			cmds = append(cmds, m.ledger.DueAbandonments()...)
-		}
+		cmds = append(cmds, m.ledger.DueAbandonments()...)
 	}
 	cmds = append(cmds, m.tier.Wants()...)
 	cmds = append(cmds, m.earlySeals()...)

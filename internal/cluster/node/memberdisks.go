@@ -9,14 +9,12 @@ import (
 	"sync/atomic"
 
 	"github.com/scribe-ledger/scribe/internal/base/wire"
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/tier"
 )
 
-// A diskReport describes a member's disk. Only a leader that supports level 9 gets the second line of
-// its encoding:
+// A diskReport describes a member's disk. Encoding:
 //
 //	kind u8 = 9 · term u64 · low u8 · free bytes u64 · reserve bytes u64
 //	· bytes for compactions u64 · needs uploads u8 · has a stuck compaction u8 · diskSpeed
@@ -39,13 +37,10 @@ type memberDisk struct {
 	diskSpeed
 }
 
-func (r diskReport) encode(level uint16) []byte {
+func (r diskReport) encode() []byte {
 	b := binary.BigEndian.AppendUint64([]byte{byte(requestDiskReport)}, r.term)
 	b = binary.BigEndian.AppendUint64(wire.AppendBool(b, r.low), r.free)
 	b = binary.BigEndian.AppendUint64(b, r.reserve)
-	if level < identity.LevelAbandonment {
-		return b
-	}
 	b = binary.BigEndian.AppendUint64(b, r.compactionBytes)
 	b = wire.AppendBool(b, r.needsUploads)
 	b = wire.AppendBool(b, r.hasStuckCompaction)
@@ -56,15 +51,10 @@ func parseDiskReport(b []byte) (diskReport, error) {
 	r := newRequestReader(b)
 	kind := requestKind(r.U8())
 	out := diskReport{term: r.BE64(), low: r.Bool(), free: r.BE64(), reserve: r.BE64()}
-	if r.Left() > 0 {
-		out.compactionBytes = r.BE64()
-		out.needsUploads = r.Bool()
-		out.hasStuckCompaction = r.Bool()
-		out.speed = readDiskSpeed(&r)
-	} else {
-		// An older member evicts nothing for a compaction.
-		out.compactionBytes = out.free - min(out.free, out.reserve)
-	}
+	out.compactionBytes = r.BE64()
+	out.needsUploads = r.Bool()
+	out.hasStuckCompaction = r.Bool()
+	out.speed = readDiskSpeed(&r)
 	r.FailIf(kind != requestDiskReport)
 	return out, r.end(requestDiskReport)
 }
@@ -137,8 +127,7 @@ func (d *memberDisks) sendReport() {
 	if isUnchanged && d.raft.ticks%uint64(d.opts.ElectionTicks) != 0 {
 		return
 	}
-	level := d.net.effectiveLevel(known.Leader, d.status.Load().Members)
-	if d.net.SendRequest(known.Leader, r.encode(level)) {
+	if d.net.SendRequest(known.Leader, r.encode()) {
 		d.lastSent, d.lastSentTo = r, known
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/test/nodetest"
@@ -24,11 +23,6 @@ func TestFreeIDs(t *testing.T) {
 	ask := func(n *node.Node, instance uint64) *node.PendingChange {
 		return n.Driver().BeginJoin(nodeapi.JoinRequest{Instance: instance, RaftAddr: nodetest.RaftAddr(instance)}, time.Time{})
 	}
-	c.Levels = map[uint64]uint16{c.Leader().ID(): membership.Level - 1}
-	if err := c.AwaitChange(ask(c.Follower(), 100)); err == nil || !strings.Contains(err.Error(), "set node.id") {
-		t.Fatalf("with an old leader: %v", err)
-	}
-	c.UpgradeAll()
 	var joins []*node.PendingChange
 	for i := range 12 {
 		joins = append(joins, ask(c.Machines[i%3].Node, uint64(100+i%4)))
@@ -51,82 +45,6 @@ func viewOf(c *nodetest.Cluster, by *node.Node, id uint64) nodeapi.View {
 		}
 	}
 	return nodeapi.View{}
-}
-
-// expectLevel checks that the cluster stays at the given feature level and that every directory
-// records it.
-func expectLevel(c *nodetest.Cluster, level uint16, state string) {
-	c.T.Helper()
-	c.Tick(30)
-	for _, m := range c.Machines {
-		id, err := identity.Read(m.FS, m.Options.Dir)
-		if st := m.Node.Status(); err != nil || id.Level() != level || st.Level != level || st.Upgrade.State != state {
-			c.T.Fatalf("node %d: directory %+v, %v; level %d, %+v; want %d, %s", m.ID, id, err, st.Level, st.Upgrade, level, state)
-		}
-	}
-}
-
-func TestUpgradeWaitsForConfirmation(t *testing.T) {
-	c := nodetest.NewCluster(t, 3, nil)
-	c.Levels = map[uint64]uint16{1: 3, 2: 3, 3: 3}
-	c.Lost = func(p nodetest.Packet) bool {
-		if len(p.Request) > 0 && p.Request[0] == membership.KindReport && c.Levels[p.To] < membership.Level {
-			t.Error("a report was sent to an older member")
-		}
-		return false
-	}
-	confirm := func(through *node.Node, want string) {
-		t.Helper()
-		if err := c.AwaitChange(through.Driver().BeginChange(membership.Confirm, 0, time.Time{})); !strings.Contains(fmt.Sprint(err), want) {
-			t.Fatalf("%v, want %s", err, want)
-		}
-	}
-	expectLevel(c, 3, nodeapi.UpgradeRolling)
-	confirm(c.Leader(), "runs an older version")
-	confirm(c.Follower(), "the leader, node")
-	c.UpgradeAll()
-	c.Join(c.Leader(), 4, true)
-	expectLevel(c, 3, nodeapi.UpgradeUnconfirmed)
-	c.Kill(4)
-	c.Tick(20)
-	confirm(c.Follower(), "scribe leave 4")
-	c.Restart(4)
-	expectLevel(c, 3, nodeapi.UpgradeUnconfirmed)
-	for range 2 {
-		confirm(c.Follower(), "<nil>")
-		expectLevel(c, identity.Level, nodeapi.UpgradeDone)
-	}
-}
-
-// TestUpgradeFromLevel0 checks that the levels that need no confirmation are reached automatically,
-// and the others only if the policy allows it.
-func TestUpgradeFromLevel0(t *testing.T) {
-	for _, auto := range []bool{false, true} {
-		c := nodetest.NewCluster(t, 3, func(o *node.Options) { o.MembershipPolicy.AutoConfirm = auto })
-		expectLevel(c, 0, nodeapi.UpgradeRolling)
-		c.MustWrite(c.Leader(), "written", "at level 0")
-		for _, m := range c.Machines {
-			c.Kill(m.ID)
-			c.Restart(m.ID)
-		}
-		if c.UpgradeAll(); auto {
-			expectLevel(c, identity.Level, nodeapi.UpgradeDone)
-		} else {
-			expectLevel(c, 3, nodeapi.UpgradeUnconfirmed)
-		}
-	}
-}
-
-func TestRestoredLedgerHasNewestLevel(t *testing.T) {
-	_, store, published := newArchivedCluster(t)
-	for _, size := range []int{1, 3} {
-		c := nodetest.NewCluster(t, size, func(o *node.Options) {
-			withColdStore(store)(o)
-			o.Restore = published
-		})
-		c.UpgradeAll()
-		expectLevel(c, identity.Level, nodeapi.UpgradeDone)
-	}
 }
 
 func TestLivenessWithoutLeader(t *testing.T) {
@@ -153,7 +71,6 @@ func newReplacingCluster(t *testing.T) *nodetest.Cluster {
 	c := newSigningCluster(t, 3, func(o *node.Options) {
 		o.MembershipPolicy = membership.Policy{Voters: 3, ReplaceAfter: 10 * time.Second}
 	})
-	c.UpgradeAll()
 	awaitSigning(c)
 	return c
 }

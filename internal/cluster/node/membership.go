@@ -93,11 +93,10 @@ type confChange struct {
 	members raft.Membership // the result of a join; set before the send to done
 	from    uint64          // the node that is waiting, or 0 for a local caller
 
-	queuedAt     uint64 // the tick at which it arrived
-	resendAt     uint64 // the tick at which it is next forwarded to the leader
-	omitInstance bool   // the next attempt omits the instance
-	authorized   bool   // this leader has verified that it needs no access key
-	tried        bool   // it may have been proposed, or be in progress on another node
+	queuedAt   uint64 // the tick at which it arrived
+	resendAt   uint64 // the tick at which it is next forwarded to the leader
+	authorized bool   // this leader has verified that it needs no access key
+	tried      bool   // it may have been proposed, or be in progress on another node
 	// A transfer, an upgrade, or the removal that precedes a join is in progress.
 	started      bool
 	startTerm    uint64   // the term in which a transfer was started

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"sync/atomic"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/raft"
 )
@@ -85,7 +84,7 @@ func (pn *peerNetwork) call(to uint64, addr string, payload []byte, done func([]
 // has announced none or the network does not track levels.
 func (pn *peerNetwork) peerLevel(id uint64) (level uint16, isKnown bool) {
 	if id == pn.opts.NodeID {
-		return identity.Level, true
+		return pn.opts.level, true
 	}
 	if net, ok := pn.current().(interface {
 		PeerLevel(id uint64) (uint16, bool)
@@ -97,12 +96,6 @@ func (pn *peerNetwork) peerLevel(id uint64) (level uint16, isKnown bool) {
 
 // levels returns peerLevel as a membership.Levels.
 func (pn *peerNetwork) levels() membership.Levels { return pn.peerLevel }
-
-// effectiveLevel returns the highest feature level that a member is known to support.
-func (pn *peerNetwork) effectiveLevel(id uint64, members raft.Membership) uint16 {
-	level, _ := pn.peerLevel(id)
-	return max(level, members.Level)
-}
 
 // Connect sets the node's network, replacing Options.Network. It is meant for a transport that
 // needs the node's cluster ID and instance before it can be created.

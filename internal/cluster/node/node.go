@@ -43,6 +43,7 @@ type Node struct {
 	// State that the goroutines share. Any goroutine may read it.
 	status  atomic.Pointer[raft.Status] // published by the raft loop; never nil
 	applied appliedPosition             // published by the apply loop
+	level   committedLevel              // published by the raft loop
 	// The node has no state and no core, and is fetching the state from peers.
 	rebuilding atomic.Bool
 	// There may be new Merkle roots to report or to agree on.

@@ -38,10 +38,6 @@ func openNode(t *testing.T, opts Options) *Node {
 	case <-n.Ready():
 	case <-n.Failed():
 	}
-	if opts.Tier != nil {
-		// Wait as a request does. If the feature level rose after a seal, tiering would seal again.
-		n.AwaitLeader(t.Context())
-	}
 	t.Cleanup(func() {
 		if err := n.Close(); err != nil && n.Err() == nil {
 			t.Error(err)

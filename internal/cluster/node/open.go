@@ -67,8 +67,8 @@ func (n *Node) open() (err error) {
 	lo.FS, lo.Dir, lo.ClusterID, lo.Origin = opts.FS, opts.Dir, id.LedgerID(), id.Origin
 	lo.Now, lo.Logger, lo.Registerer, lo.Manual = opts.Now, opts.Logger, opts.Registerer, opts.Manual
 	lo.TimeOfDay, lo.Overdue = n.clock.timeOfDay, n.clock.overdue
-	if lo.FeatureLevel == nil {
-		lo.FeatureLevel = n.identity.Level // known before the log is replayed
+	if lo.IsAtFloor == nil {
+		lo.IsAtFloor = n.identity.IsAtFloor // known before the log is replayed
 	}
 	lo.Superseded, lo.Notify = n.applyQueue.hasSnapshot, n.handleLedgerChange
 	lo.OnCorruptFile, lo.OnCorruptObject = n.repairer.reportCorruption, n.scrubber.ReportCorruptObject
@@ -120,14 +120,14 @@ func (n *Node) open() (err error) {
 	return n.openCore()
 }
 
-// canThin implements ledger.DiskPolicy.CanThin. A new member's directory gets its level only when its
-// first snapshot is installed, so the level of that snapshot's membership counts too.
+// canThin implements ledger.DiskPolicy.CanThin. An older directory reaches the floor only when a
+// snapshot is installed, so the level of that snapshot's membership counts too.
 func (n *Node) canThin(encodedMembers []byte) bool {
-	if n.identity.Level() >= identity.LevelThinTails {
+	if n.identity.IsAtFloor() {
 		return true
 	}
 	members, err := raft.ParseMembership(encodedMembers)
-	return err == nil && members.Level >= identity.LevelThinTails
+	return err == nil && members.Level >= identity.Floor
 }
 
 // openLedger opens the ledger. If the state cannot be trusted and other members have a copy, it
@@ -228,8 +228,8 @@ func (n *Node) openCore() error {
 	n.applied.index.Store(index)
 	n.clock.inheritAges()
 	n.auth.justJoined.Store(len(n.identity.Record.Founding) == 0 && n.log.LastIndex() == 0)
-	n.loop.confChanger.isNewLedger = isUnusedLog(n.log, index) && n.identity.IsInitialMembership(members)
-	n.owners.isFirstStart.Store(n.loop.confChanger.isNewLedger)
+	n.owners.isFirstStart.Store(isUnusedLog(n.log, index) && n.identity.IsInitialMembership(members))
+	n.level.advance(members.Level) // a seal point is committed
 	n.undecided.through.Store(n.log.LastIndex())
 	n.loadBackupTime()
 	n.loop.publisher.publish()
@@ -237,4 +237,19 @@ func (n *Node) openCore() error {
 		return n.raft.core.Campaign() // a sole voter need not wait for its first tick
 	}
 	return nil
+}
+
+// isUnusedLog reports whether a log may be that of a new ledger. Such a log ends at the seal point,
+// which is not 0 after a restore. If the first start after a bootstrap was interrupted, the log
+// has entries, but no commands. A log that cannot be read counts as used.
+func isUnusedLog(log raft.LogReader, sealIndex uint64) bool {
+	if sealIndex > 0 {
+		return log.LastIndex() == sealIndex
+	}
+	for index := uint64(1); index <= log.LastIndex(); index++ {
+		if entries, err := log.Entries(index, index+1, 0); err != nil || entries[0].Kind == raft.EntryNormal {
+			return false
+		}
+	}
+	return true
 }

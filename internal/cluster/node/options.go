@@ -12,6 +12,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
 	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/internal/cluster/regions"
 	"github.com/scribe-ledger/scribe/internal/security/signer"
@@ -159,9 +160,11 @@ type Options struct {
 	Registerer prometheus.Registerer // by default no metrics are registered
 
 	thresholds *threshold.Set // lowered in tests
+	level      uint16         // identity.Level; raised in tests of the next upgrade
 }
 
 func (o Options) withDefaults() Options {
+	o.level = cmp.Or(o.level, identity.Level)
 	o.Heartbeat = cmp.Or(o.Heartbeat, 100*time.Millisecond)
 	o.ElectionTicks = cmp.Or(o.ElectionTicks, 5)
 	o.ElectionMaxTicks = cmp.Or(o.ElectionMaxTicks, 2*o.ElectionTicks)

@@ -32,7 +32,7 @@ func TestOriginIsPermanent(t *testing.T) {
 	if _, err := open("example.com/other"); !errors.As(err, new(*identity.RefusedError)) {
 		t.Errorf("Open with a different origin: %v", err)
 	}
-	if id, err := identity.Read(fsys, "data"); err != nil || id.Level() != identity.LevelSigned {
+	if id, err := identity.Read(fsys, "data"); err != nil || id.Level() != identity.Level {
 		t.Errorf("%+v, %v: an older version could open the directory and use a different origin", id, err)
 	}
 
@@ -42,7 +42,7 @@ func TestOriginIsPermanent(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer n.Close()
-	if id, err := identity.Read(fsys, "data"); err != nil || id.Level() != 0 || n.ledger.Origin() != "scribe/"+n.LedgerID() {
+	if id, err := identity.Read(fsys, "data"); err != nil || id.Origin != "" || n.ledger.Origin() != "scribe/"+n.LedgerID() {
 		t.Errorf("%+v, %v, origin %q", id, err, n.ledger.Origin())
 	}
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/scribe-ledger/scribe/internal/base/condition"
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/internal/storage/ownership"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
@@ -78,19 +77,18 @@ func (n *Node) openOwners() {
 	}
 }
 
-// ownerRole implements ownership.Host.Role. A leader with an older version renews nothing, so its
-// followers do.
+// ownerRole implements ownership.Host.Role.
 func (n *Node) ownerRole() ownership.Role {
 	st := n.status.Load()
-	hasAppliedTerm := n.applied.term.Load() == st.Term
-	switch level, isKnown := n.net.peerLevel(st.Leader); {
+	isCurrent := n.applied.term.Load() == st.Term && !n.level.isBelowFloor()
+	switch {
 	case st.Leader == 0, st.Removed, n.rebuilding.Load(), n.failover.Halted():
 		return ownership.Isolated
-	case !hasAppliedTerm && st.Role == raft.Leader:
+	case !isCurrent && st.Role == raft.Leader:
 		return ownership.Elected
-	case !hasAppliedTerm:
+	case !isCurrent:
 		return ownership.Isolated
-	case st.Role == raft.Leader, isKnown && level < identity.LevelStores:
+	case st.Role == raft.Leader:
 		return ownership.Leading
 	}
 	return ownership.Following

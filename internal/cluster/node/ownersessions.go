@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"sync/atomic"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/storage/ownership"
 	"github.com/scribe-ledger/scribe/raft"
 )
@@ -34,9 +33,7 @@ func (e *sessionExchange) broadcast() {
 		return
 	}
 	for _, id := range otherMembers(e.status.Load(), e.opts.NodeID) {
-		if level, isKnown := e.net.peerLevel(id); !isKnown || level >= identity.LevelStores {
-			e.net.SendRequest(id, e.encode())
-		}
+		e.net.SendRequest(id, e.encode())
 	}
 }
 

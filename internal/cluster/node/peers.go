@@ -7,7 +7,6 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/internal/security/signer"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -75,12 +74,9 @@ func (t *peerTracker) tick(now instant) {
 		return
 	}
 	t.reportedKey, t.reportedDraining = hasKey, isDraining
-	report := membership.Report{Version: t.opts.Version, HasKeys: hasKey, Heard: t.detector.Contacts()}
+	report := membership.Report{Version: t.opts.Version, HasKeys: hasKey, IsDraining: isDraining, Heard: t.detector.Contacts()}
 	for _, m := range t.current {
-		if level, _ := t.net.peerLevel(m.ID); level >= membership.Level {
-			report.IsDraining = isDraining && level >= identity.LevelStores
-			t.net.SendRequest(m.ID, report.Encode())
-		}
+		t.net.SendRequest(m.ID, report.Encode())
 	}
 }
 

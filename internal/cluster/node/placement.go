@@ -32,8 +32,7 @@ type leaderPlacement struct {
 	nextHandoverAt, handoverTerm uint64
 }
 
-// tickRegions ticks the region monitor and carries out the work that it returns. Members have
-// regions only once the cluster's feature level supports them.
+// tickRegions ticks the region monitor and carries out the work that it returns.
 func (p *leaderPlacement) tickRegions(now instant) {
 	st := p.status.Load()
 	if st.Removed || !st.Members.HasRegions() {

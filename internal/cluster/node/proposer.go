@@ -2,9 +2,7 @@ package node
 
 import (
 	"errors"
-	"slices"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
@@ -47,7 +45,6 @@ func (pr *proposer) proposePending() error {
 // proposeAsLeader proposes the pending writes in order. Writes stay queued while the core has no
 // capacity for them. Once the queue is full, new writes are rejected.
 func (pr *proposer) proposeAsLeader() error {
-	pr.rejectUnsupported()
 	if pr.grouper.hold(pr.queue.pending) {
 		return nil
 	}
@@ -80,23 +77,6 @@ func (pr *proposer) proposeAsLeader() error {
 	return nil
 }
 
-// rejectUnsupported rejects the pending commands that the cluster's feature level does not support.
-// Their sender took the level from a membership entry that was later overwritten.
-func (pr *proposer) rejectUnsupported() {
-	level := pr.raft.core.Status().Members.Level
-	isUnsupported := func(p *proposal) bool { return command.NeedsLevel(p.data) > level }
-	if level >= identity.Level || !slices.ContainsFunc(pr.queue.pending, isUnsupported) {
-		return
-	}
-	pr.queue.filter(func(p *proposal) bool {
-		if isUnsupported(p) {
-			p.resolve(outcome{err: &nodeapi.Unavailable{Reason: nodeapi.NotReady,
-				Detail: "not all members support this operation yet"}})
-		}
-		return !isUnsupported(p)
-	})
-}
-
 // rejectWrites rejects the pending writes for lack of space, and reports whether there were any.
 // Seals stay queued.
 func (pr *proposer) rejectWrites(rejection *nodeapi.Unavailable) (rejected bool) {
@@ -119,14 +99,12 @@ func (pr *proposer) proposeSignatures() error {
 	defer pr.signatures.mu.Unlock()
 	for len(pr.signatures.commands) > 0 {
 		data := pr.signatures.commands[0]
-		if command.NeedsLevel(data) <= pr.raft.core.Status().Members.Level {
-			err := pr.propose([]*proposal{{data: data, maintenanceKey: &ledger.MaintenanceKey{Kind: command.KindSigned}}})
-			if errors.Is(err, raft.ErrOverloaded) {
-				return nil // retried on the next turn
-			}
-			if err != nil && !errors.Is(err, raft.ErrNotLeader) {
-				return err
-			}
+		err := pr.propose([]*proposal{{data: data, maintenanceKey: &ledger.MaintenanceKey{Kind: command.KindSigned}}})
+		if errors.Is(err, raft.ErrOverloaded) {
+			return nil // retried on the next turn
+		}
+		if err != nil && !errors.Is(err, raft.ErrNotLeader) {
+			return err
 		}
 		pr.grouper.noteCheckpoint()
 		pr.signatures.commands = pr.signatures.commands[1:]

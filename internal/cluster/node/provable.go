@@ -2,25 +2,19 @@ package node
 
 import (
 	"context"
-	"sync/atomic"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
-	"github.com/scribe-ledger/scribe/raft"
 )
 
 // Provable prepares for newest-version and range proofs, which cover only sorted entries. It
 // returns once proofs on this node cover three things: the ledger's first size entries, the newest
 // versions of the keys in [start, end), and the segments that the log had recorded at the time of
-// the call. A nil end means no upper bound. It records in-memory trees as needed, or seals if the
-// cluster's feature level has no trees. Any error is a *nodeapi.Unavailable.
+// the call. A nil end means no upper bound. It records in-memory trees as needed. Any
+// error is a *nodeapi.Unavailable.
 func (n *Node) Provable(ctx context.Context, start, end []byte, size uint64) error {
-	if !n.trees.isSupported() {
-		return n.manualMaintenance.sealUnlessInstalled(ctx, start, end, size)
-	}
 	awaitRecorded(ctx, n.ledger)
 	return n.trees.cover(ctx, max(size, n.ledger.Unsealed(start, end)))
 }
@@ -28,7 +22,7 @@ func (n *Node) Provable(ctx context.Context, start, end []byte, size uint64) err
 // CanRecordTree reports whether Provable can currently extend proofs without waiting for a segment.
 func (n *Node) CanRecordTree() bool {
 	c := n.ledger.ProofCoverage()
-	return n.trees.isSupported() && c.Sorted >= c.Sealed
+	return c.Sorted >= c.Sealed
 }
 
 // installWait is how long a proof waits for recorded segments to be installed locally. After that,
@@ -54,17 +48,12 @@ const idleTreeInterval = 250 * time.Millisecond
 // time, which serves all waiting callers. It is safe for concurrent use.
 type treeRecorder struct {
 	ledger    *ledger.Ledger
-	status    *atomic.Pointer[raft.Status]
 	lifecycle *lifecycle
 	submitter *submitter
 	barrier   func(context.Context) error // see Node.Barrier
 
 	proposing chan struct{} // semaphore of capacity 1
 	idleAt    time.Time     // the last tree without a put or delete; guarded by proposing
-}
-
-func (r *treeRecorder) isSupported() bool {
-	return r.status.Load().Members.Level >= identity.LevelProofs
 }
 
 // cover returns once proofs cover the first size entries, which the ledger must have.

@@ -4,15 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync/atomic"
 	"testing"
-	"time"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/ledger/prove"
-	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/vfs"
 )
 
@@ -20,11 +16,6 @@ import (
 // trees and no segment.
 func TestProvable(t *testing.T) {
 	n := openNode(t, testOptions(vfs.NewMem()))
-	for late := time.Now().Add(20 * time.Second); n.submitter.initialLevel.isPending(); <-time.After(time.Millisecond) {
-		if time.Now().After(late) {
-			t.Fatal("the new cluster has not reached the feature level that trees need")
-		}
-	}
 	ctx := context.Background()
 	latest := func(key string, size uint64) (newest, asOf uint64, found bool) {
 		t.Helper()
@@ -79,25 +70,6 @@ func TestProvable(t *testing.T) {
 	<-n.trees.proposing
 	if got := n.Ledger().Manifest().Segments; len(got) > 0 {
 		t.Errorf("proofs created the segments %v", got)
-	}
-}
-
-// TestProvableBelowTheLevel checks that proofs seal while a member may not know the tree command.
-func TestProvableBelowTheLevel(t *testing.T) {
-	n := openNode(t, testOptions(vfs.NewMem()))
-	r, err := n.Write(t.Context(), put("a", "value"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	older := *n.status.Load()
-	older.Members.Level = identity.LevelProofs - 1
-	n.trees.status = new(atomic.Pointer[raft.Status])
-	n.trees.status.Store(&older)
-	if err := n.Provable(t.Context(), []byte("a"), nil, 0); err != nil || n.CanRecordTree() {
-		t.Fatalf("can record a tree: %v, %v", n.CanRecordTree(), err)
-	}
-	if sealed := n.Ledger().Manifest().TreeSize; sealed <= r.FirstSeq || n.Ledger().NextSeq() != sealed+1 {
-		t.Errorf("%d of %d entries are sealed", sealed, n.Ledger().NextSeq())
 	}
 }
 

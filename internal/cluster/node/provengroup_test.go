@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -21,11 +20,8 @@ type groupingCluster struct {
 	firstIndex  uint64
 }
 
-func newGroupingCluster(t *testing.T, level uint16, first *ledger.Command) groupingCluster {
+func newGroupingCluster(t *testing.T, first *ledger.Command) groupingCluster {
 	c := groupingCluster{Cluster: newSigningCluster(t, 3, func(o *node.Options) { o.Signing.Unpaced = true })}
-	for id := range c.Levels {
-		c.Levels[id] = level
-	}
 	awaitSigning(c.Cluster)
 	c.Tick(20)
 	c.lead, c.other = c.Leader(), c.Follower()
@@ -68,7 +64,7 @@ func provenPut(key string) *ledger.Command {
 }
 
 func TestProvenWritesAreProposedWithTheCheckpoint(t *testing.T) {
-	c := newGroupingCluster(t, identity.Level, provenPut("a"))
+	c := newGroupingCluster(t, provenPut("a"))
 	local := c.begin(c.lead, provenPut("b"))
 	forwarded := c.begin(c.other, provenPut("c"))
 	c.wantProposed(0)
@@ -83,7 +79,7 @@ func TestProvenWritesAreProposedWithTheCheckpoint(t *testing.T) {
 }
 
 func TestPlainWriteIsNeverHeld(t *testing.T) {
-	c := newGroupingCluster(t, identity.Level, provenPut("a"))
+	c := newGroupingCluster(t, provenPut("a"))
 	held := c.begin(c.lead, provenPut("b"))
 	plain := c.begin(c.other, nodetest.Put("c", "v"))
 	c.wantProposed(2)
@@ -99,7 +95,7 @@ func TestPlainWriteIsNeverHeld(t *testing.T) {
 
 func TestRejectedWriteReleasesHeldWrites(t *testing.T) {
 	deleteAbsent := &ledger.Command{IsProven: true, Ops: []ledger.WriteOp{{Op: tlog.OpDelete, Key: []byte("absent")}}}
-	c := newGroupingCluster(t, identity.Level, deleteAbsent)
+	c := newGroupingCluster(t, deleteAbsent)
 	held := c.begin(c.lead, provenPut("b"))
 	c.wantProposed(0)
 
@@ -111,16 +107,9 @@ func TestRejectedWriteReleasesHeldWrites(t *testing.T) {
 }
 
 func TestTickReleasesHeldWrites(t *testing.T) {
-	c := newGroupingCluster(t, identity.Level, provenPut("a"))
+	c := newGroupingCluster(t, provenPut("a"))
 	c.begin(c.lead, provenPut("b"))
 	c.wantProposed(0)
 	c.Tick(1)
-	c.wantProposed(1)
-}
-
-// An older leader would not understand the mark, so a follower sends the write as a plain one.
-func TestForwardedWriteIsNotMarkedBeforeTheUpgrade(t *testing.T) {
-	c := newGroupingCluster(t, node.LevelProvenBit-1, provenPut("a"))
-	c.begin(c.other, provenPut("b"))
 	c.wantProposed(1)
 }

@@ -13,8 +13,6 @@ import (
 )
 
 const (
-	// levelQueries is the lowest feature level at which a member responds to queries.
-	levelQueries = 5
 	// maxQueriesSent and maxQueriesServed limit the queries in flight in each direction.
 	maxQueriesSent   = 256
 	maxQueriesServed = 8
@@ -29,18 +27,9 @@ func (n *Node) QueryMember(ctx context.Context, id uint64, query string) ([]byte
 	return n.queries.sendQuery(ctx, id, query)
 }
 
-// Members of release 0.4.0 send describeQuery. They reject tenants and adds unless every other
-// member responds with description.
-const (
-	describeQuery = "describe"
-	description   = `{"tenants":true,"adds":true}`
-)
-
 // serveQuery responds to another member's query.
 func (n *Node) serveQuery(ctx context.Context, query string) []byte {
 	switch query {
-	case describeQuery:
-		return []byte(description)
 	case backupTimeQuery:
 		return n.encodeBackupTime()
 	case filtersQuery:
@@ -120,10 +109,6 @@ func (x *queryExchange) begin(member uint64, query string, wakeup chan struct{})
 	q := &pendingQuery{exchange: x, id: queryID{member, x.lastNumber.Add(1)}, result: make(chan []byte, 1), wakeup: wakeup}
 	if !x.isMember(member) {
 		q.reject("it is not a member")
-		return q
-	}
-	if level, isKnown := x.net.peerLevel(member); isKnown && level < levelQueries {
-		q.reject("it runs an older version")
 		return q
 	}
 	if !x.addPending(q) {

@@ -70,6 +70,7 @@ type raftLoop struct {
 	cleaner      *logCleaner
 	installer    *snapshotInstaller
 	auth         *authState
+	level        *committedLevel
 	inbox        *inbox
 	fail         func(error)
 
@@ -87,6 +88,7 @@ type raftLoop struct {
 	router        *frameRouter
 	dispatcher    *readyDispatcher
 	publisher     *statusPublisher
+	floor         *floorMonitor
 	batch         inboxBatch // taken from the inbox in the current turn
 }
 
@@ -136,7 +138,7 @@ func (l *raftLoop) tick() error {
 	l.publisher.publish()
 	l.tickFailover()
 	l.introducer.introduce()
-	l.confChanger.updateIsNewLedger()
+	l.floor.tick()
 	l.peers.tick(now)
 	l.clockSurveyor.pollClocks()
 	l.clockSurveyor.logFaults(now)
@@ -264,16 +266,7 @@ func (l *raftLoop) turn() (worked bool, err error) {
 		return false, err
 	}
 
-	if err := l.maintenance.proposeCommands(); err != nil {
-		return false, err
-	}
-	if err := l.proposer.proposeSignatures(); err != nil {
-		return false, err
-	}
-	if err := l.confChanger.step(); err != nil {
-		return false, err
-	}
-	if err := l.proposer.proposePending(); err != nil {
+	if err := l.propose(); err != nil {
 		return false, err
 	}
 
@@ -281,6 +274,24 @@ func (l *raftLoop) turn() (worked bool, err error) {
 	dispatched, err := l.dispatcher.dispatchReady()
 	l.responses.flush()
 	return worked || progressed || dispatched, err
+}
+
+// propose passes the waiting commands and cluster changes to the core or to the leader.
+func (l *raftLoop) propose() error {
+	if l.level.isBelowFloor() {
+		// Everything else stays queued. See level.go.
+		return l.confChanger.raiseToFloor()
+	}
+	if err := l.maintenance.proposeCommands(); err != nil {
+		return err
+	}
+	if err := l.proposer.proposeSignatures(); err != nil {
+		return err
+	}
+	if err := l.confChanger.step(); err != nil {
+		return err
+	}
+	return l.proposer.proposePending()
 }
 
 // withdrawIfHalted disconnects the core from its cluster while this member is promised to a

@@ -50,6 +50,7 @@ type readIndexer struct {
 	health    *health
 	inbox     *inbox
 	times     *timeCloser
+	level     *committedLevel
 
 	// Shared by all goroutines.
 	count    atomic.Int64 // unresolved reads; bounded by Options.MaxQueue
@@ -177,15 +178,17 @@ func (ri *readIndexer) checkCaughtUp() {
 }
 
 // requestReadIndex requests one read index for all pending reads. They stay pending if there is no
-// leader, if the core is full, or while their time is open.
+// leader, if the core is full, while their time is open, or while the cluster is below the floor.
 func (ri *readIndexer) requestReadIndex() error {
+	if ri.level.isBelowFloor() {
+		return nil
+	}
 	if len(ri.pending) == 0 || (ri.lostAt == ri.raft.ticks && ri.lostUnder == ri.raft.core.SoftState()) {
 		return nil // a leader that just failed to confirm a read would fail again
 	}
 	if ri.failover.Unleased() {
 		if _, rejection := ri.failover.Admit(); rejection != nil {
-			ri.resolve(ri.pending, rejection)
-			ri.pending = nil
+			ri.rejectPending(rejection)
 		}
 		return nil
 	}
@@ -234,6 +237,12 @@ func (ri *readIndexer) handleReadState(s raft.ReadState) {
 // releaseThrough resolves the confirmed reads whose index is at most applied. The apply loop calls
 // it.
 func (ri *readIndexer) releaseThrough(applied uint64) { ri.resolve(ri.waiting.release(applied), nil) }
+
+// rejectPending rejects the reads that have not requested a read index yet.
+func (ri *readIndexer) rejectPending(rejection *nodeapi.Unavailable) {
+	ri.resolve(ri.pending, rejection)
+	ri.pending = nil
+}
 
 // rejectConfirmed rejects the reads that wait for the apply loop.
 func (ri *readIndexer) rejectConfirmed(rejection *nodeapi.Unavailable) {

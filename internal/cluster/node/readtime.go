@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/base/wire"
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
@@ -22,12 +21,9 @@ import (
 //
 // Nothing is logged, so another leader does not know the closed times, and relies on its own clock.
 
-// levelClosedTimes is the lowest feature level of a binary that responds to a closeTimeMessage.
-const levelClosedTimes = identity.LevelDisasters
-
 // BarrierAt is like Barrier, for a read as of a time in microseconds since the epoch. If that time
 // is before the leader's clock, the local state then has every entry at or before it, and the leader
-// adds no other. A leader with an older binary gives only the guarantee of Barrier.
+// adds no other.
 func (n *Node) BarrierAt(ctx context.Context, micros int64) error {
 	size := n.ledger.NextSeq()
 	until, err := n.ledger.SeqAtTime(micros)
@@ -122,9 +118,6 @@ func (tc *timeCloser) requestClosing(t *readTime, status *raft.Status) {
 		// The read waits for an election, like any other.
 	case status.Role == raft.Leader:
 		t.closedIn, t.index = tc.closeTime(t.micros, status)
-	case tc.net.effectiveLevel(status.Leader, status.Members) < levelClosedTimes:
-		// That leader would never respond, and reads must keep working during an upgrade.
-		t.closedIn, t.index = status.Term, 0
 	case wasJustRequested:
 		// A request or its response can be lost, but one repetition per tick is enough.
 	default:

@@ -4,20 +4,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/raft"
 )
-
-// newUpgradedCluster returns three members that have announced the current feature level.
-func newUpgradedCluster(t *testing.T, edit func(*node.Options)) *nodetest.Cluster {
-	c := nodetest.NewCluster(t, 3, edit)
-	c.Levels = map[uint64]uint16{1: identity.Level, 2: identity.Level, 3: identity.Level, 4: identity.Level}
-	c.Until("the current level", func() bool { return c.Leader().Status().Level == identity.Level })
-	return c
-}
 
 func isCloseTimePacket(p nodetest.Packet) bool {
 	return len(p.Request) > 0 && node.RequestKind(p.Request[0]) == node.RequestCloseTime
@@ -63,7 +54,7 @@ func TestReadOfPastTimeWaitsForStampedWrites(t *testing.T) {
 		"learner":  func(c *nodetest.Cluster) *node.Node { return c.Join(c.Leader(), 4, true).Node },
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := newUpgradedCluster(t, nil)
+			c := nodetest.NewCluster(t, 3, nil)
 			leader, reader := c.Leader(), choose(c)
 			c.MustWrite(leader, "key", "100")
 			c.AwaitEqualLedgers()
@@ -105,7 +96,7 @@ func TestReadOfPastTimeWaitsOnSingleNode(t *testing.T) {
 
 func TestClosedTimeSurvivesClockSetBack(t *testing.T) {
 	walls := wallClocks{}
-	c := newUpgradedCluster(t, walls.install)
+	c := nodetest.NewCluster(t, 3, walls.install)
 	leader, follower := c.Leader(), c.Follower()
 	c.MustWrite(leader, "key", "100")
 	c.Tick(30)
@@ -119,7 +110,7 @@ func TestClosedTimeSurvivesClockSetBack(t *testing.T) {
 }
 
 func TestTimeIsClosedAgainAfterLeaderChange(t *testing.T) {
-	c := newUpgradedCluster(t, nil)
+	c := nodetest.NewCluster(t, 3, nil)
 	old := c.Leader()
 	c.MustWrite(old, "key", "100")
 	c.AwaitEqualLedgers()
@@ -158,7 +149,7 @@ func TestTimeIsClosedAgainAfterLeaderChange(t *testing.T) {
 }
 
 func TestLostCloseTimeMessagesAreRepeated(t *testing.T) {
-	c := newUpgradedCluster(t, nil)
+	c := nodetest.NewCluster(t, 3, nil)
 	follower := c.Follower()
 	c.MustWrite(c.Leader(), "key", "100")
 	c.Tick(1)
@@ -172,25 +163,4 @@ func TestLostCloseTimeMessagesAreRepeated(t *testing.T) {
 	}
 	c.Lost = nil
 	expectValueAt(c, read, follower, midnight, "100")
-}
-
-func TestReadOfPastTimeDuringUpgrade(t *testing.T) {
-	for leaderLevel, mustWait := range map[uint16]bool{node.LevelClosedTimes - 1: false, node.LevelClosedTimes: true} {
-		c := nodetest.NewCluster(t, 3, nil)
-		leader, follower := c.Leader(), c.Follower()
-		c.Levels = map[uint64]uint16{leader.ID(): leaderLevel} // The cluster's level stays low.
-		c.Lost = func(p nodetest.Packet) bool { return isCloseTimePacket(p) && leaderLevel < node.LevelClosedTimes }
-		c.MustWrite(leader, "key", "100")
-		c.AwaitEqualLedgers()
-		midnight := proposeUncommitted(c, leader, "key", "170")
-		read := beginReadAt(c, follower, midnight)
-		c.Tick(2)
-		if isDone(read) == mustWait {
-			t.Errorf("with a leader at level %d, the read is done: %t", leaderLevel, isDone(read))
-		}
-		c.Hold = nil
-		if _, err := c.AwaitOutcome(read); err != nil {
-			t.Error(err)
-		}
-	}
 }

@@ -38,8 +38,8 @@ func (r *recoveredEnd) observeMembers(index uint64) error {
 	end := new(identity.TreeHead)
 	end.Size, end.Root = r.ledger().Root()
 	r.end.Store(end)
-	if r.dir.Level() < identity.LevelWrappedKeys {
-		return nil
+	if r.dir.Level() < identity.LevelDisasters {
+		return nil // the directory's former release would reject the field
 	}
 	return r.dir.Update(func(id *identity.Record) {
 		// Other copies of the record share these two.
@@ -50,7 +50,8 @@ func (r *recoveredEnd) observeMembers(index uint64) error {
 }
 
 // find implements signer.Host.RecoveredEnd. The node must have applied an entry of the current term.
-// Below level 8, the end is unknown if the node has sealed the recovery's entry and restarted.
+// The end is unknown if the directory was below level 8 at the recovery's entry, and the node has since
+// sealed that entry and restarted.
 func (r *recoveredEnd) find(former string) (size uint64, root merkle.Hash, ok bool) {
 	if r.endorsement == nil || !slices.Contains(r.endorsement.Clusters, former) {
 		return size, root, false

@@ -45,22 +45,19 @@ func (n *Node) newNoticeBoard() *failover.NoticeBoard {
 }
 
 // ownDeclaration implements ownership.Options.Declaration.
-func (n *Node) ownDeclaration() (_ ownership.Declaration, isSupported bool) {
-	if n.FeatureLevel() < identity.LevelRestoreFence {
-		return ownership.Declaration{}, false
-	}
+func (n *Node) ownDeclaration() ownership.Declaration {
 	list := n.ledger.Checklist()
 	// A restored ledger starts with the list of its original, whose declaration does not count.
 	isOwnRestore := list != nil && list.Cause == checklist.Restore && list.Cluster == n.ClusterID()
 	if !isOwnRestore || !list.HasMark(checklist.OriginalLost) {
-		return ownership.Declaration{}, true
+		return ownership.Declaration{}
 	}
-	return ownership.Declaration{Restored: list.Time()}, true
+	return ownership.Declaration{Restored: list.Time()}
 }
 
 // findFencingRestore returns the restore by which the archive's owner fences this member, or nil.
 func (n *Node) findFencingRestore(owner *ownership.Record) *identity.Failover {
-	if !owner.HasDeclaredLost(n.LedgerID(), n.ClusterID()) || n.FeatureLevel() < identity.LevelRestoreFence {
+	if !owner.HasDeclaredLost(n.LedgerID(), n.ClusterID()) {
 		return nil
 	}
 	restored := owner.Declaration.Restored
@@ -101,7 +98,9 @@ func handlePulse(pulses *failover.PulseTracker, from uint64, payload []byte) err
 }
 
 // PulseStep increments this member's pulse and sends it to the other members, if that is due.
-func (d Driver) PulseStep() (worked bool, err error) { return d.runDaemonStep(d.n.pulses.Step) }
+func (d Driver) PulseStep() (worked bool, err error) {
+	return d.runDaemonStep(func() bool { return d.n.identity.IsAtFloor() && d.n.pulses.Step() })
+}
 
 // NoticeStep posts this member's recovery in the archive, or looks there for the recovery of a
 // silent member, if either is due.

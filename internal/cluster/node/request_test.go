@@ -32,7 +32,7 @@ func exampleRequests() [][]byte {
 	view := leaderStatus{term: 3, last: 9, disk: memberDisk{isLow: true}, members: []raft.PeerStatus{{ID: 2, Match: 8, Active: true}, {ID: 3}},
 		memberDisks: []memberDisk{{}, {true, speed}}, keyRevision: 7}
 	disk := diskReport{term: 3, low: true, free: 1 << 40, reserve: 5, compactionBytes: 1 << 30, needsUploads: true, speed: speed}
-	all := [][]byte{view.encode(identity.Level), disk.encode(identity.Level), f.append(nil), encodeForwardResponses(5, exampleResponses()), intro.encode(), join.Encode(identity.LevelKeys), transfer.Encode(identity.LevelKeys),
+	all := [][]byte{view.encode(), disk.encode(), f.append(nil), encodeForwardResponses(5, exampleResponses()), intro.encode(), join.Encode(), transfer.Encode(),
 		report.encode(), (&rootReport{}).encode(),
 		closeTimeMessage{isResponse: true, incarnation: 1, id: 2, micros: -3, term: 4, index: 5}.encode(),
 		encodePulse(identity.MemberPulse{Instance: 9, Pulse: identity.Pulse{Series: 3, Count: 41}})}
@@ -83,7 +83,7 @@ func reencode(b []byte) []byte {
 		}
 	case requestDiskReport:
 		if r, err := parseDiskReport(b); err == nil {
-			return r.encode(identity.Level)
+			return r.encode()
 		}
 	case requestIntroduce:
 		if i, err := parseIntroduction(b); err == nil {
@@ -91,7 +91,7 @@ func reencode(b []byte) []byte {
 		}
 	case requestChange:
 		if c, err := membership.ParseChange(b); err == nil {
-			return c.Encode(identity.LevelKeys)
+			return c.Encode()
 		}
 	case requestChangeResponse:
 		if c, err := parseChangeResponse(b); err == nil {
@@ -107,7 +107,7 @@ func reencode(b []byte) []byte {
 		}
 	case requestLeaderStatus:
 		if o, err := parseLeaderStatus(b); err == nil {
-			return o.encode(identity.Level)
+			return o.encode()
 		}
 	case requestRoots:
 		if r, err := parseRootReport(b); err == nil {
@@ -119,7 +119,7 @@ func reencode(b []byte) []byte {
 
 // optionalSuffixes are the numbers of bytes that levels 2 and 9 added to the end of some example requests.
 // These requests are also valid without them.
-var optionalSuffixes = map[requestKind][]int{requestChange: {1}, requestLeaderStatus: {38, 46}, requestDiskReport: {20}}
+var optionalSuffixes = map[requestKind][]int{requestChange: {1}, requestLeaderStatus: {38, 46}}
 
 // TestRequestsRoundTrip checks that parsing and encoding are inverses, and that truncated or
 // extended requests are rejected.

@@ -93,7 +93,7 @@ func TestOnlyLateResendNeedsCurrentMember(t *testing.T) {
 	defer cancel()
 	for age, want := range map[time.Duration]error{time.Second: nil, time.Hour: ledger.ErrStaleLookups} {
 		var plan writeplan.Plan
-		plan.Read(n.submitter.planner, command.LevelExtended, 1)
+		plan.Read(n.submitter.planner, 1)
 		if _, err := plan.LookUp(ctx, withAge(keyedPut("k"), age), false); err != want {
 			t.Errorf("at the age %v: got %v, want %v", age, err, want)
 		}

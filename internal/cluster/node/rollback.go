@@ -66,18 +66,9 @@ func (in *introducer) sendRollbackNotices() {
 				in.opts.Logger.Error(rollbackReason(p.ID)+"; the node does not count toward a quorum until it rejoins, which happens automatically "+
 					"once the other voters form a quorum", "node", p.ID)
 			}
-			if in.supportsRollbackNotice(p.ID) {
-				in.net.SendRequest(p.ID,
-					rollbackNotice{p.Instance, m.Role == raft.Joining && !st.MembersPending}.encode())
-			}
+			in.net.SendRequest(p.ID, rollbackNotice{p.Instance, m.Role == raft.Joining && !st.MembersPending}.encode())
 		}
 	}
-}
-
-// supportsRollbackNotice reports whether a member's version understands a rollbackNotice.
-func (in *introducer) supportsRollbackNotice(id uint64) bool {
-	level, _ := in.net.peerLevel(id)
-	return level > 0
 }
 
 // handleRollbackNotice processes the leader's notice that this node has lost entries.
@@ -124,7 +115,7 @@ func (in *introducer) demoteRolledBack(st *raft.Status) raft.Membership {
 	}
 	for _, p := range st.Peers {
 		at := slices.IndexFunc(st.Members.Members, func(m raft.Member) bool { return m.ID == p.ID })
-		if !p.Lost || at < 0 || !in.supportsRollbackNotice(p.ID) {
+		if !p.Lost || at < 0 {
 			continue
 		}
 		next := membership.WithRole(st.Members, at, raft.Joining)
@@ -142,5 +133,5 @@ func (in *introducer) reclaimID(leader uint64, m raft.Member) {
 		RaftAddr: in.opts.RaftAddr, HTTPAddr: in.opts.HTTPAddr})
 	c.Incarnation, c.Number = in.raft.incarnation, in.reclaimNumber
 	c.Keyed = true // not a client request, so it needs no access key
-	in.net.SendRequest(leader, c.Encode(in.net.effectiveLevel(leader, in.status.Load().Members)))
+	in.net.SendRequest(leader, c.Encode())
 }

@@ -27,8 +27,7 @@ func reopen(c *nodetest.Cluster, m *nodetest.Machine) bool {
 	return true
 }
 
-// rollBack restores a follower's directory from an older copy, which lacks the later writes and the
-// cluster's current feature level.
+// rollBack restores a follower's directory from an older copy, which lacks the later writes.
 func rollBack(c *nodetest.Cluster) (lead *node.Node, m *nodetest.Machine) {
 	c.T.Helper()
 	lead = c.Leader()
@@ -37,11 +36,6 @@ func rollBack(c *nodetest.Cluster) (lead *node.Node, m *nodetest.Machine) {
 	c.Tick(5)
 	m = c.Member(c.Follower().ID())
 	copied := m.FS.CrashClone(vfs.CrashOptions{Keep: vfs.KeepNone})
-	c.Levels = make(map[uint64]uint16)
-	for _, x := range c.Machines {
-		c.Levels[x.ID] = identity.Level
-	}
-	c.Until("the cluster reaches the newest level", func() bool { return m.Node.Status().Level == identity.Level })
 	for range 5 {
 		c.MustWrite(lead, "b", "2")
 	}

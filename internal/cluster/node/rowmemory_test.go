@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -18,8 +17,7 @@ const leastGridMemory, mostGridMemory = 17 << 20, 20 << 20
 // newGridCluster returns a cluster with the index that gridRows is made for.
 func newGridCluster(t *testing.T) *nodetest.Cluster {
 	c := nodetest.NewCluster(t, 3, func(o *node.Options) { o.Ledger.SealBytes = 1 << 20 })
-	c.Levels = map[uint64]uint16{1: identity.Level, 2: identity.Level, 3: identity.Level}
-	c.Until("the feature level", func() bool { return c.Leader().RaftStatus().Members.Level == identity.Level })
+	c.Leader()
 	if _, err := c.AwaitOutcome(c.Leader().Driver().BeginIndexChange("", "grid", new(node.Define(t, "grid", "", "x", "y")),
 		time.Time{})); err != nil {
 		t.Fatal(err)

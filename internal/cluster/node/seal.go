@@ -28,7 +28,7 @@ func (n *Node) Compact(ctx context.Context, all bool) (nodeapi.CompactResult, er
 // SealWrites returns once this node's segments contain every put and delete that it has applied.
 // Unlike Seal, it creates no segment that holds only records. Any error is a *nodeapi.Unavailable.
 func (n *Node) SealWrites(ctx context.Context) error {
-	return n.manualMaintenance.sealUnlessInstalled(ctx, nil, nil, 0)
+	return n.manualMaintenance.sealWrites(ctx)
 }
 
 // Scrub verifies all of this member's copies at full speed and repairs any corruption; see
@@ -47,7 +47,7 @@ func (n *Node) Scrub(ctx context.Context) (nodeapi.ScrubResult, error) {
 	return result, nil
 }
 
-// minSealInterval is the minimum time between two seals by sealUnlessInstalled. Each seal creates a
+// minSealInterval is the minimum time between two seals by sealWrites. Each seal creates a
 // small segment that must be compacted later.
 const minSealInterval = 250 * time.Millisecond
 
@@ -59,7 +59,7 @@ type manualMaintenance struct {
 	submitter *submitter
 
 	sealing    chan struct{} // semaphore of capacity 1
-	sealedAt   time.Time     // the last seal by sealUnlessInstalled; guarded by sealing
+	sealedAt   time.Time     // the last seal by sealWrites; guarded by sealing
 	compacting chan struct{} // semaphore of capacity 1
 }
 
@@ -86,11 +86,10 @@ func (m *manualMaintenance) seal(ctx context.Context) (nodeapi.SealResult, error
 	return out, nil
 }
 
-// sealUnlessInstalled returns once the installed segments contain the first size entries and the
-// newest versions of the keys in [start, end). It seals if they do not.
-func (m *manualMaintenance) sealUnlessInstalled(ctx context.Context, start, end []byte, size uint64) error {
+// sealWrites implements [Node.SealWrites].
+func (m *manualMaintenance) sealWrites(ctx context.Context) error {
 	awaitRecorded(ctx, m.ledger)
-	size = max(size, m.ledger.Unsealed(start, end))
+	size := m.ledger.Unsealed(nil, nil)
 	if through, _ := m.ledger.Installed(); through >= size {
 		return nil
 	}

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
@@ -15,8 +14,7 @@ import (
 	"github.com/scribe-ledger/scribe/sign"
 )
 
-// newSigningCluster returns a cluster whose members all support signatures and keep their signing
-// keys across restarts.
+// newSigningCluster returns a cluster whose members keep their signing keys across restarts.
 func newSigningCluster(t *testing.T, size int, edit func(*node.Options)) *nodetest.Cluster {
 	t.Helper()
 	c := nodetest.NewCluster(t, size, func(o *node.Options) {
@@ -28,10 +26,6 @@ func newSigningCluster(t *testing.T, size int, edit func(*node.Options)) *nodete
 			edit(o)
 		}
 	})
-	c.Levels = make(map[uint64]uint16)
-	for _, m := range c.Machines {
-		c.Levels[m.ID] = identity.Level
-	}
 	return c
 }
 

@@ -30,8 +30,7 @@ func (n *Node) Covering(ctx context.Context, size uint64) (sign.Signed, error) {
 	return n.signer.Covering(ctx, size)
 }
 
-// RecordAudit stores a valid confirmation on a quorum, unless the ledger has one that covers as much. The
-// cluster must be at feature level 7.
+// RecordAudit stores a valid confirmation on a quorum, unless the ledger has one that covers as much.
 func (n *Node) RecordAudit(ctx context.Context, a sign.Audit) error {
 	data, err := command.EncodeAudit(a)
 	if s := n.ledger.Signing(); err == nil && s.WithAudit(a) != s {

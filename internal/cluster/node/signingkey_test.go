@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/sign"
@@ -119,11 +118,6 @@ func TestReplaceKey(t *testing.T) {
 	}
 }
 
-// currentLevelLink is a link that reports the current feature level for all peers.
-type currentLevelLink struct{ link }
-
-func (currentLevelLink) PeerLevel(uint64) (uint16, bool) { return identity.Level, true }
-
 // TestReplaceKeyElsewhere checks that a member without the signing key names the member that has
 // it. Once that member is gone, the ledger can get a new key that the previous key has not signed.
 func TestReplaceKeyElsewhere(t *testing.T) {
@@ -134,7 +128,6 @@ func TestReplaceKeyElsewhere(t *testing.T) {
 	}
 	for _, f := range initial {
 		n := h.openWith(t, f.NodeID, vfs.NewMem(), initial, func(o *Options) {
-			o.Network = currentLevelLink{link{h, o.NodeID}}
 			withMemoryKeys(o)
 		})
 		defer n.Close()

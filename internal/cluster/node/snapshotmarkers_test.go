@@ -39,8 +39,6 @@ func installWithoutSpaceFor(c *nodetest.Cluster, file string) {
 // 3 is down.
 func newLaggingUpgradedCluster(t *testing.T) *nodetest.Cluster {
 	c, _ := newLaggingCluster(t)
-	c.Levels = map[uint64]uint16{1: identity.Level, 2: identity.Level, 3: identity.Level}
-	c.Until("the level rises", func() bool { return c.Leader().Status().Level == identity.Level })
 	return c
 }
 

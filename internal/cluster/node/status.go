@@ -94,7 +94,7 @@ func (r *statusReporter) nodeStatus() nodeapi.Status {
 	otherLedger, _ := r.failover.OtherLedger()
 	keyWarnings := []condition.Report{r.keyStore.KeyServiceWarning(), r.signer.WrappingWarning()}
 	// A stuck compaction is often the effect of a failing store, so it follows the problems of the tier.
-	lesser := []condition.Report{compactionWarning(r.ledger.StuckCompactions(), st.Members.Level), r.signer.PlaintextNotice()}
+	lesser := []condition.Report{compactionWarning(r.ledger.StuckCompactions()), r.signer.PlaintextNotice()}
 	if !out.Ready {
 		// A node is ready without its keys, so they must not be taken for the reason why it is not.
 		keyWarnings, lesser = nil, append(keyWarnings, lesser...)
@@ -153,10 +153,6 @@ func (r *statusReporter) memberStatus(st *raft.Status, m raft.Member, own nodeap
 	out.Level, out.LevelKnown = r.net.peerLevel(m.ID)
 	if m.ID == r.opts.NodeID {
 		out.Version = r.opts.Version
-	} else if out.Level < membership.Level {
-		// A binary below this level reports no version, so a recorded version predates a downgrade.
-		// An unknown level is 0, and hides the version too.
-		out.Version = ""
 	}
 
 	// A member shows one problem, and each of these replaces the ones before it.

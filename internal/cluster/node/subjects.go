@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"errors"
-	"fmt"
 	"path"
 	"path/filepath"
 	"strings"
@@ -30,21 +29,18 @@ func (n *Node) openSubjects(lo *ledger.Options) {
 	o, l := &n.opts, n.lifecycle
 	host := &keystore.Host{NodeID: o.NodeID, ClusterID: n.ClusterID(), LedgerID: n.LedgerID(), FS: o.FS, Dir: o.Dir, KeyStore: o.KeyStore,
 		Heartbeat: o.Heartbeat, Now: o.Now, Logger: o.Logger, Owner: n.owners.keys, ArchiveOwner: n.owners.archive,
-		Ledger: n.Ledger, Status: n.status.Load, PeerLevel: n.net.peerLevel, Query: n.queries.sendQuery,
+		Ledger: n.Ledger, Status: n.status.Load, Query: n.queries.sendQuery,
 		Sleep: l.sleep,
 		IsSilent: func(id uint64) bool {
 			liveness, _ := n.detector.Liveness(id, time.Time{})
 			return id != o.NodeID && liveness.State == nodeapi.Silent
-		},
-		AwaitLevel: func(ctx context.Context, level uint16, feature string) error {
-			return n.keyChanger.awaitLevel(ctx, level, feature)
 		},
 		CountFailure: func() { n.metrics.erasureFailures.Inc() },
 	}
 	if o.Tier != nil {
 		host.Archive = o.Tier.Store
 	}
-	n.keyStore = keystore.New(host, subject.Options{Ledger: subjectLedger{n}, Level: n.FeatureLevel, IsWithheld: n.WithholdsValues,
+	n.keyStore = keystore.New(host, subject.Options{Ledger: subjectLedger{n}, IsWithheld: n.WithholdsValues,
 		Access: func() *access.Table { return n.ledger.Access() },
 		Index:  subject.IndexOptions{History: subjectLedger{n}, FS: o.FS, Dir: path.Join(o.Dir, "cache")}})
 	n.subjects = n.keyStore.Keys
@@ -124,23 +120,9 @@ func (l subjectLedger) submit(ctx context.Context, p *proposal) (ledger.Result, 
 }
 
 func (l subjectLedger) ChangeErasure(ctx context.Context, c erasure.Change) error {
-	if err := l.keyChanger.awaitLevel(ctx, command.LevelErasure, "subjects"); err != nil {
-		return err
-	}
-	if c.Subject.IsRetentionMarker() {
-		if err := l.keyChanger.awaitLevel(ctx, erasure.LevelRetention, "expiry and the legal holds of tenants"); err != nil {
-			return err
-		}
-	}
 	for {
-		next, err := l.ledger.CheckErasureChange(&c)
-		if err != nil {
+		if _, err := l.ledger.CheckErasureChange(&c); err != nil {
 			return err
-		}
-		// The change applies only to the revision that was checked, so no member exceeds the limit.
-		if len(next.Pending) > erasure.MaxPendingBefore && l.status.Load().Members.Level < erasure.LevelManyPending {
-			return fmt.Errorf("%w; scribe upgrade confirm raises the limit from %d to %d",
-				erasure.ErrTooManyPending, erasure.MaxPendingBefore, erasure.MaxPending)
 		}
 		result, err := l.submit(ctx, newProposal(command.EncodeErasure(&c)))
 		if err != nil {

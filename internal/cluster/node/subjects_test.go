@@ -264,7 +264,6 @@ func startWithKeys(t *testing.T, stores ...*subject.Store) *hub {
 	}
 	for i, f := range initial {
 		h.openWith(t, f.NodeID, vfs.NewMem(), initial, func(o *Options) {
-			o.Network = currentLink{link{h, f.NodeID}}
 			o.KeyStore, o.Eager, o.ElectionTicks = stores[i], i == 0, 1000 // a busy machine must not cause elections
 		})
 		t.Cleanup(func() { h.close(t, f.NodeID) })

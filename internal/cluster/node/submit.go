@@ -11,7 +11,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/writeplan"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
-	"github.com/scribe-ledger/scribe/raft"
 )
 
 // submitter is the caller's side of the write path. It encodes commands, passes them to the raft
@@ -24,11 +23,9 @@ type submitter struct {
 	health     *health
 	queue      *proposalQueue
 	inbox      *inbox
-	status     *atomic.Pointer[raft.Status]
 	barrier    func(context.Context) error // see Node.Barrier
 
-	planner      *writeplan.Planner
-	initialLevel *initialLevel
+	planner *writeplan.Planner
 
 	donePool sync.Pool // done channels of resolved proposals, which have no sender left
 }

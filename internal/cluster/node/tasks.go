@@ -84,20 +84,20 @@ func allTasks() []task {
 			pause:    func(*Node) time.Duration { return noticePause },
 		},
 		{
-			name: "tier", step: Driver.TierStep,
+			name: "tier", step: Driver.TierStep, after: floorReached,
 			failures: viaJobs(func(n *Node) []condition.Report { return n.tier.FailingJobs() }),
 			isNeeded: func(n *Node) bool { return n.tier != nil },
 			wakeup:   func(n *Node) <-chan struct{} { return n.tier.Woken() },
 			pause:    func(n *Node) time.Duration { return n.tier.Wait() },
 		},
 		{
-			name: "sign", step: Driver.SignStep,
+			name: "sign", step: Driver.SignStep, after: floorReached,
 			failures: viaCodes(condition.NotSigned, condition.SigningKeyLocked),
 			wakeup:   func(n *Node) <-chan struct{} { return n.signer.Woken() },
 			pause:    (*Node).signerPause,
 		},
 		{
-			name: "backfill", step: Driver.BackfillStep,
+			name: "backfill", step: Driver.BackfillStep, after: floorReached,
 			failures: viaCodes(condition.IndexStalled),
 			wakeup:   func(n *Node) <-chan struct{} { return n.backfiller.wakeup },
 			pause:    func(n *Node) time.Duration { return n.backfiller.pause() },
@@ -136,7 +136,11 @@ func allTasks() []task {
 	}
 }
 
-// caughtUp returns a channel that is closed when the node has first caught up with a leader.
+// floorReached returns a channel that is closed when the cluster has committed identity.Floor.
+func floorReached(n *Node) <-chan struct{} { return n.level.floorReached }
+
+// caughtUp returns a channel that is closed when the node has first caught up with a leader, which
+// is after floorReached.
 func caughtUp(n *Node) <-chan struct{} { return n.lifecycle.ready }
 
 // statefulStep returns a step that calls work unless the node has failed or has no state.

@@ -25,6 +25,7 @@ import (
 func newNode(opts Options) *Node {
 	n := &Node{opts: opts, rand: newRand(&opts), lifecycle: newLifecycle()}
 	n.status.Store(&raft.Status{ID: opts.NodeID})
+	n.level.floorReached = make(chan struct{})
 	n.clock = &clusterClock{opts: &n.opts, ledger: n.Ledger, opened: opts.Now()}
 	n.clock.verdict.Store(&clock.Verdict{})
 	n.net = &peerNetwork{opts: &n.opts}
@@ -52,7 +53,7 @@ func (n *Node) createComponents() {
 	n.health = &health{
 		opts: &n.opts, status: &n.status, applied: &n.applied, rebuilding: &n.rebuilding,
 		copier: n.copier, failover: n.failover, lifecycle: n.lifecycle, clock: n.clock,
-		onReady: func() { n.cleaner.wake() },
+		level: &n.level, onReady: func() { n.cleaner.wake() },
 	}
 	n.disk = &diskMonitor{
 		opts: &n.opts, log: n.log, ledger: n.ledger, space: &n.space, descriptors: n.descriptors,
@@ -71,9 +72,8 @@ func (n *Node) createComponents() {
 	n.queue = &proposalQueue{opts: &n.opts, raft: n.raft}
 	n.submitter = &submitter{
 		ledger: n.ledger, rebuilding: &n.rebuilding, lifecycle: n.lifecycle, clock: n.clock,
-		health: n.health, queue: n.queue, inbox: n.inbox, status: &n.status, barrier: n.Barrier,
-		planner:      &writeplan.Planner{Ledger: n.ledger, Keys: n.subjects, Clock: planClock{n.clock}},
-		initialLevel: &initialLevel{status: &n.status, net: n.net, lifecycle: n.lifecycle},
+		health: n.health, queue: n.queue, inbox: n.inbox, barrier: n.Barrier,
+		planner: &writeplan.Planner{Ledger: n.ledger, Keys: n.subjects, Clock: planClock{n.clock}},
 	}
 	n.extractRecorder = &extractRecorder{ledger: n.ledger, submitter: n.submitter, countWaiting: n.CountWaitingWrites}
 	n.filterRecorder = &filterRecorder{
@@ -83,7 +83,7 @@ func (n *Node) createComponents() {
 	n.responses = &responseBuffer{net: n.net, metrics: n.metrics}
 	n.reads = &readIndexer{
 		opts: &n.opts, applied: &n.applied, failover: n.failover, lifecycle: n.lifecycle,
-		raft: n.raft, clock: n.clock, health: n.health, inbox: n.inbox,
+		raft: n.raft, clock: n.clock, health: n.health, inbox: n.inbox, level: &n.level,
 	}
 	n.undecided = &undecidedWrites{
 		log: n.log, applied: &n.applied, lifecycle: n.lifecycle,
@@ -96,7 +96,7 @@ func (n *Node) createComponents() {
 		sealing: make(chan struct{}, 1), compacting: make(chan struct{}, 1),
 	}
 	n.trees = &treeRecorder{
-		ledger: n.ledger, status: &n.status, lifecycle: n.lifecycle, submitter: n.submitter, barrier: n.Barrier,
+		ledger: n.ledger, lifecycle: n.lifecycle, submitter: n.submitter, barrier: n.Barrier,
 		proposing: make(chan struct{}, 1),
 	}
 	n.changeSubmitter = &changeSubmitter{
@@ -107,8 +107,7 @@ func (n *Node) createComponents() {
 		raft: n.raft, identity: n.identity, health: n.health,
 	}
 	n.keyChanger = &keyChanger{
-		opts: &n.opts, ledger: n.ledger, status: &n.status, signer: n.signer,
-		lifecycle: n.lifecycle, net: n.net, clock: n.clock, submitter: n.submitter, reads: n.reads,
+		opts: &n.opts, ledger: n.ledger, signer: n.signer, clock: n.clock, submitter: n.submitter, reads: n.reads,
 	}
 	n.indexChanger = &indexChanger{
 		opts: &n.opts, ledger: n.ledger, submitter: n.submitter, reads: n.reads, keys: n.keyChanger,
@@ -117,10 +116,10 @@ func (n *Node) createComponents() {
 
 	// The view of the cluster.
 	n.keyHolders = &keyHolders{
-		opts: &n.opts, ledger: n.ledger, detector: &n.detector, signer: n.signer, net: n.net, identity: n.identity,
+		opts: &n.opts, ledger: n.ledger, detector: &n.detector, signer: n.signer, identity: n.identity,
 	}
 	n.leaderStatus = &leaderStatusExchange{
-		opts: &n.opts, ledger: n.ledger, status: &n.status, space: &n.space, detector: &n.detector,
+		opts: &n.opts, ledger: n.ledger, status: &n.status, space: &n.space,
 		net: n.net, raft: n.raft, memberDisks: n.memberDisks, auth: n.auth, syncs: &n.syncs,
 	}
 	appends := &appendChecker{
@@ -158,7 +157,7 @@ func (n *Node) createComponents() {
 	}
 	n.cleaner = &logCleaner{
 		opts: &n.opts, log: n.log, status: &n.status, rebuilding: &n.rebuilding, space: &n.space,
-		lifecycle: n.lifecycle, identity: n.identity, disk: n.disk, fail: n.fail,
+		lifecycle: n.lifecycle, identity: n.identity, disk: n.disk, inbox: n.inbox, fail: n.fail,
 		wakeup: make(chan struct{}, 1),
 	}
 	n.writer = &logWriter{
@@ -188,11 +187,15 @@ func (n *Node) newRaftLoop() *raftLoop {
 		copier: n.copier, failover: n.failover, lifecycle: n.lifecycle, net: n.net, raft: n.raft,
 		clock: n.clock, memberDisks: n.memberDisks, queue: n.queue, reads: n.reads, peers: n.peers,
 		leaderStatus: n.leaderStatus, writer: n.writer, cleaner: n.cleaner, installer: n.installer,
-		auth: n.auth, impairment: n.impairment, inbox: n.inbox, fail: n.fail,
+		auth: n.auth, impairment: n.impairment, level: &n.level, inbox: n.inbox, fail: n.fail,
 	}
 	l.publisher = &statusPublisher{
 		opts: &n.opts, status: &n.status, waiters: &n.waiters, raft: n.raft, identity: n.identity,
-		health: n.health, queue: n.queue, peers: n.peers,
+		health: n.health, queue: n.queue, peers: n.peers, level: &n.level,
+	}
+	l.floor = &floorMonitor{
+		opts: &n.opts, status: &n.status, level: &n.level, net: n.net, identity: n.identity,
+		health: n.health, queue: n.queue, reads: n.reads, leaderStatus: n.leaderStatus,
 	}
 	l.clockSurveyor = &clockSurveyor{
 		opts: &n.opts, ledger: n.ledger, status: &n.status, net: n.net, raft: n.raft,
@@ -286,7 +289,6 @@ func (n *Node) openTier() {
 		MissingBytes:   func() uint64 { return uint64(n.space.missing.Load()) },
 		HasQuota:       n.space.meter.IsLimited,
 		ReleaseSpace:   func() bool { return n.log.RemoveSpares() > 0 },
-		NumberedNames:  func() bool { return n.status.Load().Members.Level >= identity.LevelSegmentNames },
 		RestoredFrom:   n.identity.IsRestoredFrom,
 		MayTakeOver: func(l *archive.Latest) bool {
 			return n.identity.CanTakeOver(l) || n.failover.IsVoidCluster(l.Owner.Cluster)
@@ -400,7 +402,6 @@ func (n *Node) openSigner() {
 		},
 		Propose:    func(data []byte) error { return n.signatures.submit(data) },
 		Send:       n.net.SendRequest,
-		PeerLevel:  func(id uint64) uint16 { return n.net.effectiveLevel(id, n.status.Load().Members) },
 		SendSecret: n.net.sendSecret,
 		Go:         n.lifecycle.goroutines.Go,
 		Done:       n.lifecycle.ended,

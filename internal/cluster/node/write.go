@@ -3,8 +3,6 @@ package node
 import (
 	"context"
 	"errors"
-	"fmt"
-	"slices"
 	"sync"
 
 	"github.com/scribe-ledger/scribe/internal/base/timeline"
@@ -103,7 +101,6 @@ func (a *writeAttempt) release() {
 // No stage starts again by itself. It reports ledger.ErrStaleLookups, and this loop catches up and
 // repeats all stages.
 func (s *submitter) write(ctx context.Context, cmds []*ledger.Command, out []ledger.Result) {
-	s.adaptToLevel(ctx, cmds)
 	from := 0          // the earlier commands have their results
 	isCurrent := false // the first attempt saves the round trip of a barrier
 	for {
@@ -194,7 +191,7 @@ func (s *submitter) propose(ctx context.Context, a *writeAttempt, cmds []*ledger
 	plan := &a.plan
 
 	// 1. Read the ledger's size, its erasure revision and its tenants.
-	plan.Read(s.planner, s.level(), len(cmds))
+	plan.Read(s.planner, len(cmds))
 	plan.LookUpAhead(ctx, cmds)
 	for i := 0; i < len(cmds) && plan.CanAdd(cmds[i]); i++ {
 		// 2. Look up the earlier outcome, the stored subjects and the erasures.
@@ -300,39 +297,15 @@ func (s *submitter) prepareChain(ctx context.Context, a *writeAttempt, indexes *
 	return n
 }
 
-func (s *submitter) level() uint16 { return s.status.Load().Members.Level }
-
-// adaptToLevel waits until a new cluster has its feature level, if the encoding of any of the
-// commands depends on it. It clears their CommitsAdds if that level is too low.
-func (s *submitter) adaptToLevel(ctx context.Context, cmds []*ledger.Command) {
-	if slices.ContainsFunc(cmds, (*ledger.Command).IsExtended) && s.initialLevel.isPending() {
-		s.health.awaitReady(ctx)
-		s.initialLevel.await(ctx)
-	}
-	for _, cmd := range cmds {
-		if cmd.CommitsAdds && s.level() < command.LevelPayments {
-			cmd.CommitsAdds = false
-		}
-	}
-}
-
-// prepareCommand returns cmd in the form in which the cluster's feature level and indexes need it.
+// prepareCommand returns cmd in the form in which it is encoded and indexed.
 func (s *submitter) prepareCommand(ctx context.Context, cmd *ledger.Command, indexes *index.Table) (*ledger.Command, error) {
 	if s.rebuilding.Load() {
 		return nil, &nodeapi.Unavailable{Reason: nodeapi.NotReady,
 			Detail: "this node is being rebuilt from the other members"}
 	}
-	cmd, err := cmd.AtLevel(s.level())
-	if err != nil {
-		return nil, &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "not all members support checks yet"}
-	}
-	if command.HasAdd(cmd.Ops) {
-		if err := s.admitAdds(ctx); err != nil {
-			return nil, err
-		}
-		if cmd.CommitsAdds { // after the encryption, whose request hash covers the content types
-			cmd = cmd.WithCommitments()
-		}
+	if cmd.CommitsAdds && command.HasAdd(cmd.Ops) {
+		// This follows the encryption, whose request hash covers the content types.
+		cmd = cmd.WithCommitments()
 	}
 	return s.planner.DecryptForIndexes(ctx, cmd, indexes)
 }
@@ -348,18 +321,4 @@ func (s *submitter) newProposal(cmd *ledger.Command, found ledger.Lookups, index
 		done = make(chan outcome, 1)
 	}
 	return &proposal{data: data, rows: rows, isProven: cmd.IsProven, done: done}, nil
-}
-
-// admitAdds returns an error unless the cluster can apply an add.
-func (s *submitter) admitAdds(ctx context.Context) error {
-	if s.level() >= command.LevelAdd {
-		return nil
-	}
-	if err := s.barrier(ctx); err != nil { // this node may not have received the level yet
-		return err
-	}
-	if s.level() < command.LevelAdd {
-		return fmt.Errorf("%w: they require feature level %d; see scribe upgrade", command.ErrAddUnsupported, command.LevelAdd)
-	}
-	return nil
 }

@@ -44,7 +44,7 @@ func rejoinedIdentity(was *identity.Record, order *RejoinOrder, fenced *identity
 	if fenced.Cluster != order.ClusterID {
 		history = history.FailOver(order.Failover, nil)
 	}
-	next := identity.Record{Format: max(was.Format, identity.FormatOf(identity.LevelRegions)), NodeID: was.NodeID, ClusterID: order.ClusterID,
+	next := identity.Record{Format: max(was.Format, identity.FormatOf(identity.Floor)), NodeID: was.NodeID, ClusterID: order.ClusterID,
 		FirstCluster: was.LedgerID(), Origin: was.Origin, Instance: order.Instance, Founding: []identity.Member{}, Failover: history.Failover,
 		EarlierFailovers: history.EarlierFailovers}
 	for _, f := range was.Listed() {

@@ -23,8 +23,7 @@ type link struct {
 	r    *bufio.Reader
 	// instance is the data instance that the peer reported.
 	instance uint64
-	mutual   bool   // both sides presented certificates
-	level    uint16 // feature level that the peer reported on this connection
+	mutual   bool // both sides presented certificates
 	opened   time.Time
 	trip     roundTrip // guarded by stream.mu
 }
@@ -86,11 +85,17 @@ func (t *Transport) sendHello(ctx context.Context, conn net.Conn, s *stream) (*l
 		return nil, err
 	}
 	s.peer.setLevel(a.level)
+	if a.level < t.o.MinLevel {
+		// Only a reply has a level, so the peer's own connections are accepted. Frames flow one way, so
+		// it gets no response on them.
+		return nil, newRejection(rejectedVersion, "node %d supports feature level %d, but this node requires %d; upgrade node %[1]d",
+			id, a.level, t.o.MinLevel)
+	}
 	if err := conn.SetDeadline(time.Time{}); err != nil {
 		return nil, err
 	}
 	return &link{conn: conn, r: r, out: newSalt(h.nonce, a.nonce), back: newSalt(a.nonce, h.nonce), instance: a.instance,
-		mutual: t.isMutualTLS(conn), level: a.level, opened: time.Now()}, nil
+		mutual: t.isMutualTLS(conn), opened: time.Now()}, nil
 }
 
 // verifyDialed performs the TLS handshake, if any, and checks that the certificate belongs to node

@@ -19,13 +19,8 @@ func appendOf(index uint64, bytes int) raft.Message {
 	return m
 }
 
-func withEntries(l *simLink) func(*Options) {
-	return func(o *Options) {
-		o.Level = levelEntries
-		if l != nil {
-			o.Dial = l.dial
-		}
-	}
+func dialOver(l *simLink) func(*Options) {
+	return func(o *Options) { o.Dial = l.dial }
 }
 
 func connected(from *testNode, to uint64, c Class) func() bool {
@@ -36,7 +31,7 @@ func connected(from *testNode, to uint64, c Class) func() bool {
 // same link, and that the large ones arrive without a reconnect.
 func TestSmallMessagesPassLargeOnes(t *testing.T) {
 	l := &simLink{rate: 1 << 20, delay: 5 * time.Millisecond}
-	b, a := start(t, 2, withEntries(nil)), start(t, 1, withEntries(l))
+	b, a := start(t, 2, nil), start(t, 1, dialOver(l))
 	introduce(a, b)
 	testkit.Await(t, "the connection for entries is there", connected(a, 2, Entries))
 	const large, small = 1 << 20, 50
@@ -73,29 +68,23 @@ func TestSmallMessagesPassLargeOnes(t *testing.T) {
 func TestSlowIsNotSilent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const idle = 700 * time.Millisecond
-		for _, level := range []uint16{0, levelEntries} {
-			a, b := startOverPipes(t, func(o *Options) {
-				o.Level, o.IdleTimeout, o.Keepalive = level, idle, idle/5
-				if o.ID == 1 {
-					link := &simLink{rate: 150 << 10, connect: o.Dial}
-					o.Dial = link.dial
-				}
-			})
-			c := Messages
-			if level >= levelEntries {
-				c = Entries
+		a, b := startOverPipes(t, func(o *Options) {
+			o.IdleTimeout, o.Keepalive = idle, idle/5
+			if o.ID == 1 {
+				link := &simLink{rate: 150 << 10, connect: o.Dial}
+				o.Dial = link.dial
 			}
-			testkit.Await(t, "they are connected", connected(a, 2, c))
-			const large = 300 << 10 // three idle timeouts
-			a.Send(appendOf(7, large))
-			if g := b.inbox.next(t); len(g.message.Entries) != 1 || len(g.message.Entries[0].Data) != large {
-				t.Fatalf("got %+v", g)
-			}
-			if got := a.peerTable()[2].stream(c).connects.Load(); got != 1 {
-				t.Errorf("level %d: it took %d connections", level, got)
-			}
-			closeAll(a, b)
+		})
+		testkit.Await(t, "they are connected", connected(a, 2, Entries))
+		const large = 300 << 10 // three idle timeouts
+		a.Send(appendOf(7, large))
+		if g := b.inbox.next(t); len(g.message.Entries) != 1 || len(g.message.Entries[0].Data) != large {
+			t.Fatalf("got %+v", g)
 		}
+		if got := a.peerTable()[2].stream(Entries).connects.Load(); got != 1 {
+			t.Errorf("it took %d connections", got)
+		}
+		closeAll(a, b)
 	})
 }
 
@@ -104,7 +93,7 @@ func TestSlowIsNotSilent(t *testing.T) {
 func TestAppendsKeepTheirOrder(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	l := &simLink{rate: 20 << 20, delay: 10 * time.Millisecond, loss: 0.01, again: 30 * time.Millisecond, rng: rng}
-	b, a := start(t, 2, withEntries(nil)), start(t, 1, withEntries(l))
+	b, a := start(t, 2, nil), start(t, 1, dialOver(l))
 	introduce(a, b)
 	testkit.Await(t, "the connection for entries is there", connected(a, 2, Entries))
 	const n = 60
@@ -118,44 +107,13 @@ func TestAppendsKeepTheirOrder(t *testing.T) {
 	}
 }
 
-// TestOlderPeerGetsAllByMessages checks that the Entries class is used only with peers that support
-// it, across downgrades and upgrades.
-func TestOlderPeerGetsAllByMessages(t *testing.T) {
-	a := start(t, 1, withEntries(nil))
-	l := listen(t)
-	addr := l.Addr().String()
-	a.SetPeers([]raft.Member{{ID: 2, RaftAddr: addr}})
-	for _, level := range []uint16{0, levelEntries, 0} {
-		b := start(t, 2, func(o *Options) { o.Listener, o.Level = l, level })
-		testkit.Await(t, "its level is known", func() bool {
-			got, known := a.PeerLevel(2)
-			return known && got == level && connected(a, 2, Messages)()
-		})
-		c := Messages
-		if level >= levelEntries {
-			c = Entries
-		}
-		testkit.Await(t, "they are connected", connected(a, 2, c))
-		before := a.peerTable()[2].stream(c).sent.frames.Load()
-		a.Send(appendOf(7, 100<<10))
-		if g := b.inbox.next(t); len(g.message.Entries) != 1 {
-			t.Fatalf("level %d: got %+v", level, g)
-		}
-		testkit.Await(t, "it is counted where it went", func() bool { return a.peerTable()[2].stream(c).sent.frames.Load() == before+1 })
-		closeAll(b)
-		testkit.Await(t, "it is found gone", func() bool { return !connected(a, 2, Messages)() && !connected(a, 2, Entries)() })
-		l = listenAt(t, addr)
-	}
-	_ = l.Close()
-}
-
 // TestMovingIsReported checks that both sides report progress during a large frame, but not for
 // small frames or after the sender's Messages connection has closed.
 func TestMovingIsReported(t *testing.T) {
 	var atA, atB atomic.Int64
 	l := &simLink{rate: 1 << 20}
-	b := start(t, 2, func(o *Options) { withEntries(nil)(o); o.Moving = func(uint64) { atB.Add(1) } })
-	a := start(t, 1, func(o *Options) { withEntries(l)(o); o.Moving = func(uint64) { atA.Add(1) } })
+	b := start(t, 2, func(o *Options) { o.Moving = func(uint64) { atB.Add(1) } })
+	a := start(t, 1, func(o *Options) { dialOver(l)(o); o.Moving = func(uint64) { atA.Add(1) } })
 	introduce(a, b)
 	testkit.Await(t, "all is connected", func() bool {
 		return connected(a, 2, Entries)() && connected(a, 2, Messages)() && connected(b, 1, Messages)()

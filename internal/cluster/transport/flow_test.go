@@ -26,7 +26,7 @@ func TestStalledBulkDelaysNoMessage(t *testing.T) {
 	arrived := make(chan frame, 16)
 	ended := make(chan struct{})
 	var conns []*rawPeer
-	for range rawClasses {
+	for range classes {
 		p, h := welcomeRaw(t, l, 2)
 		conns = append(conns, p)
 		if h.class == Messages {

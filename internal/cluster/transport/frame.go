@@ -45,12 +45,9 @@ const (
 	// Bulk carries segment data and other large, low-priority payloads.
 	Bulk Class = 2
 	// Entries carries large, urgent frames: large requests, and log appends of every size so that
-	// they stay in order. Peers below levelEntries receive this traffic as Messages.
+	// they stay in order.
 	Entries Class = 3
 )
-
-// levelEntries is the lowest Options.Level that accepts Entries connections.
-const levelEntries = 1
 
 var classes = [...]Class{Messages, Bulk, Entries}
 

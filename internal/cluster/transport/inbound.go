@@ -171,10 +171,7 @@ func (in *inbound) readFrames(conn net.Conn, out, back salt) error {
 	if from.class == Messages && t.isMutualTLS(conn) {
 		lim[kindSecret] = MaxSecretBytes
 	}
-	if t.o.Level >= levelRegions {
-		// A peer may switch to compression only with a node that announces this level.
-		lim[kindCompress] = 0
-	}
+	lim[kindCompress] = 0
 
 	r := &reader{
 		r: bufio.NewReaderSize(conn, readBuffer), salt: out, limits: lim,

@@ -28,3 +28,30 @@ func TestPeersReportTheirLevel(t *testing.T) {
 	downgraded.SetPeers([]raft.Member{{ID: 2, RaftAddr: older.Addr().String()}})
 	testkit.Await(t, "the older node knows that the newer one was replaced", knows(older, 1, 3))
 }
+
+// TestPeerBelowMinLevelGetsOnlyCalls also checks that the peer gets frames once it is upgraded.
+func TestPeerBelowMinLevelGetsOnlyCalls(t *testing.T) {
+	const minLevel = 10
+	a := start(t, 1, func(o *Options) { o.Level, o.MinLevel = minLevel, minLevel })
+	older := start(t, 2, func(o *Options) { o.Level, o.Handler = minLevel-1, echoer{} })
+	introduce(a, older)
+	testkit.Await(t, "the level is known", func() bool {
+		level, known := a.PeerLevel(2)
+		return known && level == minLevel-1
+	})
+	a.SendRequest(2, []byte("too new"))
+	addr, reply := older.Addr().String(), make(chan []byte, 1)
+	a.Call(2, addr, []byte("fence"), func(b []byte) { reply <- b })
+	if got := <-reply; string(got) != "fence" {
+		t.Errorf("the call returned %q", got)
+	}
+	if peer := a.Peers()[0]; peer.Connected || peer.SentBytes > 0 {
+		t.Errorf("frames are sent to the older peer: %+v", peer)
+	}
+
+	closeAll(older)
+	upgraded := start(t, 2, func(o *Options) { o.Listener, o.Level = listenAt(t, addr), minLevel })
+	testkit.Await(t, "they are connected", connected(a, 2, Messages))
+	a.SendRequest(2, []byte("welcome"))
+	upgraded.inbox.next(t)
+}

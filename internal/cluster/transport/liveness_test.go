@@ -21,14 +21,14 @@ func TestSilentPeerIsRedialed(t *testing.T) {
 	a := start(t, 1, func(o *Options) { o.Keepalive, o.IdleTimeout = 5*time.Millisecond, 100*time.Millisecond })
 	a.SetPeers([]raft.Member{{ID: 2, RaftAddr: l.Addr().String()}})
 	var first []*rawPeer
-	for range rawClasses {
+	for range classes {
 		p, _ := welcomeRaw(t, l, 2)
 		first = append(first, p)
 	}
 	for _, p := range first {
 		p.awaitEnd(t)
 	}
-	for range rawClasses {
+	for range classes {
 		_, _ = welcomeRaw(t, l, 2)
 	}
 }
@@ -56,7 +56,6 @@ func TestSilentSenderIsDropped(t *testing.T) {
 func TestIdleConnectionsStayOpen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		idle := func(o *Options) {
-			o.Level = levelEntries
 			o.Keepalive, o.IdleTimeout = 2*time.Millisecond, 400*time.Millisecond
 		}
 		a, b := startOverPipes(t, idle)

@@ -35,6 +35,8 @@ type Options struct {
 	// Level is the feature level that this binary supports, as defined by the caller. It is
 	// reported to peers, and PeerLevel returns theirs.
 	Level uint16
+	// MinLevel is the lowest Level of a peer that is sent frames. Calls reach a peer of any level.
+	MinLevel uint16
 	// Listener accepts connections and is closed by Close. Required.
 	Listener net.Listener
 	// Advertise is the address at which peers reach Listener. A peer that does not know this node,

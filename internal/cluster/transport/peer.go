@@ -32,14 +32,7 @@ type counts struct {
 func (p *peer) stream(c Class) *stream { return p.streams[c-Messages] }
 
 // setLevel records the feature level that the peer reported.
-func (p *peer) setLevel(level uint16) {
-	if now := uint32(level) + 1; p.level.Swap(now) != now {
-		p.stream(Entries).wake()
-	}
-}
-
-// supportsClass reports whether the peer is known to accept connections of class c.
-func (p *peer) supportsClass(c Class) bool { return c != Entries || p.level.Load() >= levelEntries+1 }
+func (p *peer) setLevel(level uint16) { p.level.Store(uint32(level) + 1) }
 
 // markListed records that SetPeers listed the peer at addr.
 func (p *peer) markListed(addr string) {

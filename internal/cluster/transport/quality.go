@@ -8,11 +8,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// levelRegions is the lowest Options.Level that accepts the frames used between regions. They are
-// sent only to a peer with a region, and no member has a region until the whole cluster supports
-// this level.
-const levelRegions = 4
-
 // probeBytes is the payload size of a probe and its echo: the connection's age when the probe was
 // sent, in nanoseconds.
 const probeBytes = 8
@@ -77,10 +72,10 @@ func (r *roundTrip) add(sample time.Duration) {
 	r.mean += (sample - r.mean) / 8
 }
 
-// sendProbe requests an echo if the peer supports it. Pongs cannot be used to measure the round
+// sendProbe requests an echo from a peer with a region. Pongs cannot be used to measure the round
 // trip, because the peer also sends them without a ping while it is receiving a frame.
 func (s *stream) sendProbe(w *writer, l *link) error {
-	if s.class != Messages || l.level < levelRegions || s.peer.placement().region == "" {
+	if s.class != Messages || s.peer.placement().region == "" {
 		return nil
 	}
 	return w.writePayload(kindProbe, binary.BigEndian.AppendUint64(nil, uint64(time.Since(l.opened))))

@@ -14,22 +14,20 @@ func (n *testNode) in(region string, role raft.MemberRole) raft.Member {
 	return raft.Member{ID: n.id, Role: role, RaftAddr: n.Addr().String(), Region: region}
 }
 
-func knowsRegions(o *Options) { o.Level = levelRegions }
-
 func TestLinkQuality(t *testing.T) {
 	const delay = 30 * time.Millisecond
 	reg := prometheus.NewRegistry()
 	a := start(t, 1, func(o *Options) {
 		o.Registerer, o.Keepalive, o.Dial = reg, 10*time.Millisecond, (&simLink{rate: 1 << 30, delay: delay}).dial
 	})
-	b, old := start(t, 2, knowsRegions), start(t, 3, nil)
-	a.SetPeers([]raft.Member{b.in("us", raft.Learner), old.in("us", raft.Learner)})
+	b, near := start(t, 2, nil), start(t, 3, nil)
+	a.SetPeers([]raft.Member{b.in("us", raft.Learner), near.in("", raft.Learner)})
 	testkit.Await(t, "several echoes, and bytes of both peers", func() bool {
 		q := a.Links()
 		return q[0].Variation > 0 && q[0].ReceivedBytes > 0 && q[1].ReceivedBytes > 0
 	})
 	if q := a.Links(); q[0].RoundTrip < delay || q[0].SentBytes == 0 || q[0].Region != "us" || q[1].RoundTrip != 0 {
-		t.Errorf("links over a line of %v, the second to an older program: %+v", delay, q)
+		t.Errorf("links over a line of %v, the second to a peer without a region: %+v", delay, q)
 	}
 	if got := metric(t, reg, "link_round_trip_seconds", "peer_region=us"); !(got >= delay.Seconds()) {
 		t.Errorf("the metric has a round trip of %v s", got)

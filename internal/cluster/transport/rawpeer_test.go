@@ -61,10 +61,6 @@ func join(t testing.TB, to *testNode, from uint64, c Class) *rawPeer {
 	return p
 }
 
-// rawClasses is the number of connections opened to a raw peer. It reports no feature level, so
-// there is none for Entries.
-const rawClasses = 2
-
 // welcomeRaw accepts one connection manually.
 func welcomeRaw(t testing.TB, l net.Listener, id uint64) (*rawPeer, hello) {
 	t.Helper()

@@ -71,7 +71,7 @@ func (s *stream) maybeEnableFar(ctx context.Context, w *writer, l *link) error {
 		return nil
 	}
 	w.far = &farWriter{ctx: ctx, s: s, conn: l.conn}
-	if !s.t.o.Regions.Compress || l.level < levelRegions {
+	if !s.t.o.Regions.Compress {
 		return nil
 	}
 	if err := w.writePayload(kindCompress, nil); err != nil {

@@ -27,16 +27,14 @@ func appendFor(to uint64, data []byte) raft.Message {
 func TestCompressionConditions(t *testing.T) {
 	for name, c := range map[string]struct {
 		region        string
-		level         uint16
 		compress, got bool
 	}{
-		"another region": {"us", levelRegions, true, true}, "switched off": {"us", levelRegions, false, false},
-		"the same region": {"eu", levelRegions, true, false}, "no region": {"", levelRegions, true, false},
-		"an older binary": {"us", levelRegions - 1, true, false},
+		"another region": {"us", true, true}, "switched off": {"us", false, false},
+		"the same region": {"eu", true, false}, "no region": {"", true, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			a := start(t, 1, func(o *Options) { o.Regions = Regions{Own: "eu", Compress: c.compress} })
-			b := start(t, 2, func(o *Options) { o.Level = c.level })
+			b := start(t, 2, nil)
 			introduce(a, b)
 			a.awaitStreams(t)
 			a.SetPeers([]raft.Member{b.in(c.region, raft.Learner)})
@@ -58,7 +56,7 @@ func TestCompressionConditions(t *testing.T) {
 func TestSecretsAreNotCompressed(t *testing.T) {
 	ca := newAuthority(t)
 	secure := func(o *Options) {
-		o.TLS, o.VerifyPeer, o.Level, o.Regions = ca.config(t, o.ID), verifyName, levelRegions, Regions{Own: "eu", Compress: true}
+		o.TLS, o.VerifyPeer, o.Regions = ca.config(t, o.ID), verifyName, Regions{Own: "eu", Compress: true}
 	}
 	a, b := start(t, 1, secure), start(t, 2, secure)
 	a.SetPeers([]raft.Member{b.in("us", raft.Learner)})
@@ -81,7 +79,7 @@ func TestSecretsAreNotCompressed(t *testing.T) {
 // minutes.
 func TestRateLimitDelaysOnlyLearners(t *testing.T) {
 	a := start(t, 1, func(o *Options) { o.Regions = Regions{Own: "eu", BytesPerSecond: 200} })
-	replica, voter, near, other := start(t, 2, knowsRegions), start(t, 3, knowsRegions), start(t, 4, knowsRegions), start(t, 5, knowsRegions)
+	replica, voter, near, other := start(t, 2, nil), start(t, 3, nil), start(t, 4, nil), start(t, 5, nil)
 	members := []raft.Member{replica.in("us", raft.Learner), voter.in("us", raft.Voter), near.in("eu", raft.Learner), other.in("ap", raft.Learner)}
 	a.SetPeers(members)
 	a.awaitStreams(t)
@@ -113,7 +111,7 @@ func TestThrottlingDoesNotTimeOut(t *testing.T) {
 	t.Parallel()
 	const rate = 15 << 10
 	a := start(t, 1, func(o *Options) { o.Regions = Regions{Own: "eu", Compress: true, BytesPerSecond: rate} })
-	b := start(t, 2, knowsRegions)
+	b := start(t, 2, nil)
 	a.SetPeers([]raft.Member{b.in("us", raft.Learner)})
 	data := randomBytes(4*rate, 1)
 	began := time.Now()

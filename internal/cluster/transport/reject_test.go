@@ -150,7 +150,7 @@ func TestDialerValidatesReply(t *testing.T) {
 			}
 		})
 		n.SetPeers([]raft.Member{{ID: 2, RaftAddr: l.Addr().String()}})
-		for range rawClasses {
+		for range classes {
 			conn, err := l.Accept()
 			if err != nil {
 				t.Fatal(err)

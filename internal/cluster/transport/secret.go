@@ -14,9 +14,6 @@ type SecretHandler interface {
 // MaxSecretBytes bounds the payload of a secret.
 const MaxSecretBytes = 4 << 10
 
-// levelSecrets is the lowest Options.Level that accepts secrets.
-const levelSecrets = 3
-
 // SendSecret queues a payload that only the peer may read, and takes ownership of it. The payload
 // is sent only on a mutual TLS connection whose peer passed VerifyPeer. Otherwise it is dropped and
 // counted, even if the connection was replaced while it was queued. A false result means that the
@@ -29,7 +26,7 @@ func (t *Transport) SendSecret(to uint64, payload []byte) bool {
 	}
 	s := p.stream(Messages)
 	s.mu.Lock()
-	fit := s.link != nil && s.link.mutual && p.level.Load() > levelSecrets && len(payload) <= MaxSecretBytes
+	fit := s.link != nil && s.link.mutual && len(payload) <= MaxSecretBytes
 	s.mu.Unlock()
 	if !fit {
 		s.countDropped(dropPlain, 1)

@@ -86,16 +86,15 @@ func (p *tap) saw(text string) bool {
 
 const secretText = "PRIVATE+KEY+the ledger's"
 
-// TestSecretsOverMutualTLS checks that a secret arrives encrypted over mutual TLS and is not sent
-// to an older binary.
+// TestSecretsOverMutualTLS checks that a secret arrives encrypted over mutual TLS.
 func TestSecretsOverMutualTLS(t *testing.T) {
 	ca := newAuthority(t)
-	secure := func(id uint64, level uint16) func(*Options) {
-		return func(o *Options) { o.TLS, o.VerifyPeer, o.Level = ca.config(t, id), verifyName, level }
+	secure := func(id uint64) func(*Options) {
+		return func(o *Options) { o.TLS, o.VerifyPeer = ca.config(t, id), verifyName }
 	}
-	a, b, old := start(t, 1, secure(1, levelSecrets)), start(t, 2, secure(2, levelSecrets)), start(t, 3, secure(3, levelSecrets-1))
+	a, b := start(t, 1, secure(1)), start(t, 2, secure(2))
 	line := newTap(t, b.Addr().String())
-	a.SetPeers([]raft.Member{{ID: 2, RaftAddr: line.listener.Addr().String()}, {ID: 3, RaftAddr: old.Addr().String()}})
+	a.SetPeers([]raft.Member{{ID: 2, RaftAddr: line.listener.Addr().String()}})
 	testkit.Await(t, "it is sent", func() bool { return a.SendSecret(2, []byte(secretText)) })
 	if g := b.inbox.next(t); g.from != 1 || g.kind != kindSecret || string(g.payload) != secretText {
 		t.Fatalf("got %+v", g)
@@ -103,9 +102,8 @@ func TestSecretsOverMutualTLS(t *testing.T) {
 	if line.saw(secretText) {
 		t.Error("the secret is readable on the wire")
 	}
-	testkit.Await(t, "all are connected", func() bool { return a.Peers()[1].Connected })
-	if a.SendSecret(3, []byte(secretText)) || a.SendSecret(4, []byte(secretText)) || a.SendSecret(2, make([]byte, MaxSecretBytes+1)) {
-		t.Error("a secret was accepted for an older binary or an unknown peer, or despite its size")
+	if a.SendSecret(4, []byte(secretText)) || a.SendSecret(2, make([]byte, MaxSecretBytes+1)) {
+		t.Error("a secret was accepted for an unknown peer, or despite its size")
 	}
 }
 
@@ -128,8 +126,8 @@ func TestSecretsStayOffOtherConnections(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			reg := prometheus.NewRegistry()
-			a := start(t, 1, func(o *Options) { change(o, 1); o.Registerer, o.Level = reg, levelSecrets })
-			b := start(t, 2, func(o *Options) { change(o, 2); o.Level = levelSecrets })
+			a := start(t, 1, func(o *Options) { change(o, 1); o.Registerer = reg })
+			b := start(t, 2, func(o *Options) { change(o, 2) })
 			line := newTap(t, b.Addr().String())
 			a.SetPeers([]raft.Member{{ID: 2, RaftAddr: line.listener.Addr().String()}})
 			a.queueSecret(2)
@@ -162,7 +160,7 @@ func TestSecretsOverAChangingConnection(t *testing.T) {
 	config := ca.config(t, 1)
 	config.ServerName = "127.0.0.1"
 	a := start(t, 1, func(o *Options) {
-		o.VerifyPeer, o.Level = verifyName, levelSecrets
+		o.VerifyPeer = verifyName
 		o.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
 			conn, err := dial.TCP(ctx, addr)
 			if err != nil || plain.Load() {
@@ -172,7 +170,7 @@ func TestSecretsOverAChangingConnection(t *testing.T) {
 		}
 	})
 	b := start(t, 2, func(o *Options) {
-		o.VerifyPeer, o.Level = verifyName, levelSecrets
+		o.VerifyPeer = verifyName
 		server := ca.config(t, 2)
 		o.Secure = func(ctx context.Context, conn net.Conn) (net.Conn, error) {
 			if plain.Load() {

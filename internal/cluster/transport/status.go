@@ -47,9 +47,9 @@ func (t *Transport) Peers() []PeerStatus {
 	return all
 }
 
-// PeerLevel returns the Options.Level that a peer reported when it last accepted a connection. A
-// peer reports its level again after every restart. known is false if the peer has not accepted a
-// connection yet.
+// PeerLevel returns the Options.Level that a peer reported in its last reply to a hello. A
+// peer reports its level again after every restart. known is false if the peer has not replied
+// yet.
 func (t *Transport) PeerLevel(id uint64) (level uint16, known bool) {
 	p := t.peerTable()[id]
 	if p == nil {

@@ -131,10 +131,6 @@ func (s *stream) nextAddr(failed bool) string {
 func (s *stream) run(ctx context.Context) {
 	defer func() { s.countDropped(dropClosed, s.queue.rejectAll(dropClosed)) }()
 	for failed := false; ctx.Err() == nil; {
-		if !s.peer.supportsClass(s.class) {
-			s.waitForSupport(ctx)
-			continue
-		}
 		began := time.Now()
 		err := errNoAddress
 		addr := s.nextAddr(failed)
@@ -164,17 +160,6 @@ func (s *stream) dropUntilConnected() {
 	s.countDropped(dropDown, dropped)
 	if dropped > 0 {
 		s.t.notifyBroken(s.id, s.class)
-	}
-}
-
-// waitForSupport blocks while the peer is not known to support this class, and returns when there
-// is new information about the peer. No frames are queued meanwhile.
-func (s *stream) waitForSupport(ctx context.Context) {
-	s.dropUntilConnected()
-	s.queue.open() // accept frames as soon as the peer supports the class
-	select {
-	case <-s.wakeup:
-	case <-ctx.Done():
 	}
 }
 

@@ -88,7 +88,7 @@ func TestTLS(t *testing.T) {
 	introduce(a, b)
 	data := make([]byte, 3<<20)
 	data[len(data)-1] = 7
-	for range rawClasses {
+	for range 2 {
 		if !a.SendRequest(2, data) || !a.SendBulk(2, data[:MaxBulkBytes]) {
 			t.Fatal("cannot send")
 		}

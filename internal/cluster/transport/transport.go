@@ -148,9 +148,6 @@ func (t *Transport) send(to uint64, c Class, it item) bool {
 		t.metrics.noPeer[c-Messages].Add(1)
 		return false
 	}
-	if !p.supportsClass(c) {
-		c = Messages
-	}
 	return p.stream(c).send(it)
 }
 

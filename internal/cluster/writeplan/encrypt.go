@@ -44,7 +44,6 @@ func (p *Plan) Encrypt(ctx context.Context) error {
 	guard := decideGuard(guardFacts{
 		assumed:           p.guard,
 		size:              p.size,
-		level:             p.level,
 		encrypts:          encrypts,
 		ledgerHasSubjects: currentRevision > 0,
 	})
@@ -83,8 +82,7 @@ func (p *Plan) listSubjects() (names []string, err error) {
 // fetchKeys returns an encryption key for each of names, and the erasure revision that the plan's
 // commands assume.
 func (p *Plan) fetchKeys(ctx context.Context, names []string) ([]*subject.Key, uint64, error) {
-	guardsErasures := p.guard.HasErasures && p.level >= command.LevelGuard
-	dependsOnRevision := p.inherited != nil || guardsErasures
+	dependsOnRevision := p.inherited != nil || p.guard.HasErasures
 	switch {
 	case len(names) == 0:
 		// No put needs encryption, but some may have arrived as ciphertext.

@@ -7,7 +7,6 @@ import (
 )
 
 func TestDecideGuard(t *testing.T) {
-	const level = command.LevelGuard
 	subjects := command.Guard{HasSubjects: true}
 	erasures := command.Guard{HasErasures: true}
 	for _, c := range []struct {
@@ -15,23 +14,20 @@ func TestDecideGuard(t *testing.T) {
 		facts guardFacts
 		want  command.Guard
 	}{
-		{"an older cluster gets no guard",
-			guardFacts{assumed: subjects, size: 9, level: level - 1, ledgerHasSubjects: true},
-			command.Guard{}},
 		{"a write that assumes nothing cannot become stale",
-			guardFacts{level: level},
+			guardFacts{},
 			command.Guard{}},
 		{"before the first subject, a plain write assumes only that there is none",
-			guardFacts{assumed: subjects, size: 9, level: level},
+			guardFacts{assumed: subjects, size: 9},
 			command.Guard{AssumesNoSubjects: true}},
 		{"an encrypted write cannot assume that",
-			guardFacts{assumed: subjects, size: 9, level: level, encrypts: true},
+			guardFacts{assumed: subjects, size: 9, encrypts: true},
 			command.Guard{HasSubjects: true, Size: 9}},
 		{"after the first subject, a plain write states which entries it has seen",
-			guardFacts{assumed: subjects, size: 9, level: level, ledgerHasSubjects: true},
+			guardFacts{assumed: subjects, size: 9, ledgerHasSubjects: true},
 			command.Guard{HasSubjects: true, Size: 9}},
 		{"a condition on an encrypted value is guarded against erasures",
-			guardFacts{assumed: erasures, size: 9, level: level, ledgerHasSubjects: true},
+			guardFacts{assumed: erasures, size: 9, ledgerHasSubjects: true},
 			command.Guard{HasErasures: true, Size: 9}},
 	} {
 		if got := decideGuard(c.facts); got != c.want {

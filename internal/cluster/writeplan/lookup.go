@@ -59,9 +59,6 @@ func (p *Plan) LookUp(ctx context.Context, cmd *ledger.Command, isCurrent bool) 
 			return Facts{isIdempotencyKeyUsed: isIdempotencyKeyUsed, isClaimUsed: isClaimUsed}, nil
 		}
 	}
-	if err := p.findTenants(ctx, cmd); err != nil {
-		return Facts{}, LookupError(ctx, err)
-	}
 	err := p.checkErasures(ctx, cmd)
 	if isRejection(err) {
 		return Facts{erased: err}, nil

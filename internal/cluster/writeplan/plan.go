@@ -24,7 +24,6 @@ type Plan struct {
 	Writes []Write
 
 	*Planner
-	level          uint16 // the cluster's feature level
 	revision, size uint64 // of the erasures, and of the ledger
 	access         *access.Table
 
@@ -58,8 +57,8 @@ func isRejection(err error) bool {
 }
 
 // Read starts a plan for a chain of the given length. It reuses the memory of p.
-func (p *Plan) Read(planner *Planner, level uint16, chainLength int) {
-	*p = Plan{Writes: p.Writes[:0], Planner: planner, level: level, chainLength: chainLength}
+func (p *Plan) Read(planner *Planner, chainLength int) {
+	*p = Plan{Writes: p.Writes[:0], Planner: planner, chainLength: chainLength}
 	// With the revision 0, the size must precede the first encrypted value, so it is read first.
 	p.size = p.Ledger.NextSeq()
 	p.revision = p.Ledger.Erasure().Revision
@@ -68,9 +67,7 @@ func (p *Plan) Read(planner *Planner, level uint16, chainLength int) {
 		// With any other revision, the size must include the statuses of that revision.
 		p.size = p.Ledger.NextSeq()
 	}
-	if level >= subject.LevelTenantOfKey {
-		p.tenants.table = p.access
-	}
+	p.tenants.table = p.access
 }
 
 // hasNoSubjects reports whether neither this node nor the ledger has a key store.

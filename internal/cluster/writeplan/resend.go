@@ -72,12 +72,9 @@ func (f resendFacts) mayHaveForgotten() bool {
 
 // readResendFacts returns the current facts about cmd, which is a resend.
 func (p *Plan) readResendFacts(ctx context.Context, cmd *ledger.Command) resendFacts {
-	f := resendFacts{timeLeft: math.MaxInt64, wasRetained: cmd.Resend.WasRetained}
+	f := resendFacts{timeLeft: math.MaxInt64, retention: cmd.Retention, wasRetained: cmd.Resend.WasRetained}
 	if deadline, ok := ctx.Deadline(); ok {
 		f.timeLeft = max(0, time.Until(deadline))
-	}
-	if p.level >= command.LevelExtended {
-		f.retention = cmd.Retention
 	}
 
 	now := p.Clock.Now()

@@ -12,7 +12,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/merkle"
 )
@@ -32,10 +31,7 @@ func (p *Plan) ChooseRequestHash(cmd *ledger.Command) error {
 	if cmd.Hashes == nil {
 		return nil
 	}
-	cmd.RequestHash = cmd.Hashes.AsSent
-	if p.level >= command.LevelCanonicalHash {
-		cmd.RequestHash = cmd.Hashes.Canonical
-	}
+	cmd.RequestHash = cmd.Hashes.Canonical
 	if cmd.Principal == "" {
 		return nil
 	}

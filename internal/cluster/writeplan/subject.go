@@ -32,7 +32,7 @@ import (
 // A key's subject is that of its newest put, so every put also decides what the next one inherits.
 // A delete is never encrypted and does not change the key's subject, and neither does an erasure.
 // "Previous" refers to the order of the log: if another write changes the key's subject first, the
-// command is stale and the node decides again. That holds from feature level command.LevelGuard.
+// command is stale and the node decides again.
 
 // Facts are what the ledger and the key store say about one write.
 type Facts struct {
@@ -210,10 +210,10 @@ func (p *Plan) inherit(op *ledger.WriteOp, source subjectSource) {
 // subjectTenants has the facts that decide the tenant of a named subject. Subjects of the same name
 // in different tenants, or without a tenant, are unrelated.
 type subjectTenants struct {
-	// table has the tenants' prefixes. It is set from feature level subject.LevelTenantOfKey.
+	// table has the tenants' prefixes. It is set for a new write.
 	table *access.Table
-	// kept is set only below that level. It has the tenant of each put whose key is under that
-	// tenant's prefix, and whose previous put in the ledger has that tenant's subject of the same
+	// kept is set instead for the comparison of a retry. It has the tenant of each put whose key is
+	// under that tenant's prefix, and whose first attempt has stored that tenant's subject of the same
 	// name, erased or not.
 	kept map[namedPut]string
 }
@@ -231,8 +231,7 @@ func (t subjectTenants) tenantOf(cmd *ledger.Command, op *ledger.WriteOp) string
 		// prefix covers the key, if any, so that the tenant's erasure reaches the value.
 		return t.table.TenantOf(op.Key)
 	case t.kept != nil:
-		// The erasures and holds of an older member would miss such values. Until all members are
-		// upgraded, the writer reaches a tenant's subject only by updating one of its values.
+		// The first attempt may precede the tenant, so its stored envelopes decide.
 		return t.kept[namedPut{key: string(op.Key), subject: op.Subject}]
 	default:
 		// The ledger has no tenants, or no put updates a value of a tenant's subject.

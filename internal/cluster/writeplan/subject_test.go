@@ -89,19 +89,19 @@ func TestSubjectOfAPut(t *testing.T) {
 			ops: "put erased; add profile", want: "op 1 rejected: add"},
 
 		// Tenants.
-		{name: "a tenant's access key names its tenant's subject, at any feature level",
-			given: "tenant level-6", ops: "put acme/new for alice", want: "alice of acme"},
+		{name: "a tenant's access key names its tenant's subject, also in a retry",
+			given: "tenant retry-of-older", ops: "put acme/new for alice", want: "alice of acme"},
 		{name: "a tenant's put needs no subject",
 			given: "tenant", ops: "put acme/new", want: "plain"},
 		{name: "for a writer without a tenant, the key's prefix decides",
 			ops:  "put acme/new for alice; put acme/new; put new for alice",
 			want: "alice of acme; alice of acme; alice"},
-		{name: "below level 7, such a writer reaches a tenant's subject only by updating its value",
-			given: "level-6",
+		{name: "in a retry, the envelopes of the first attempt decide",
+			given: "retry-of-older",
 			ops:   "put acme/profile for alice; put acme/profile for bob; put acme/new for alice",
 			want:  "alice of acme; bob; alice"},
 		{name: "an inherited subject keeps its tenant",
-			given: "level-6", ops: "put acme/profile", want: "alice of acme"},
+			given: "retry-of-older", ops: "put acme/profile", want: "alice of acme"},
 		{name: "an inherited subject gains no tenant from the writer or the prefix",
 			given: "tenant", ops: "put acme/older", want: "alice"},
 
@@ -144,7 +144,7 @@ func TestWriteReportsInheritance(t *testing.T) {
 }
 
 // newPlan returns an empty plan for a node that given describes, with the words
-// "no-key-store" and "level-6".
+// "no-key-store" and "retry-of-older".
 func newPlan(t *testing.T, given string, chainLength int) *Plan {
 	t.Helper()
 	var table *access.Table
@@ -164,7 +164,7 @@ func newPlan(t *testing.T, given string, chainLength int) *Plan {
 		planner.Keys = new(subject.Keys)
 	}
 	plan := &Plan{Planner: planner, revision: 1, access: table, chainLength: chainLength}
-	if strings.Contains(given, "level-6") {
+	if strings.Contains(given, "retry-of-older") {
 		plan.tenants.kept = map[namedPut]string{{key: "acme/profile", subject: "alice"}: "acme"}
 	} else {
 		plan.tenants.table = table

@@ -51,30 +51,3 @@ func (t *subjectTenants) keepIfSame(ctx context.Context, p *Planner, op *ledger.
 	t.kept[namedPut{key: string(op.Key), subject: op.Subject}] = tenant
 	return nil
 }
-
-// findTenants looks up the tenants of the subjects of cmd below subject.LevelTenantOfKey, where a
-// writer without a tenant names a tenant's subject only by updating one of that subject's keys.
-func (p *Plan) findTenants(ctx context.Context, cmd *ledger.Command) error {
-	if p.level >= subject.LevelTenantOfKey {
-		return nil
-	}
-	puts := p.findGuestPuts(cmd)
-	if len(puts) == 0 {
-		return nil
-	}
-	p.guard.HasSubjects = true
-	var keys [][]byte
-	for _, i := range puts {
-		keys = append(keys, cmd.Ops[i].Key)
-	}
-	stored, err := p.Ledger.FindSubjects(ctx, keys, p.size)
-	if err != nil {
-		return err
-	}
-	for n, i := range puts {
-		if err := p.tenants.keepIfSame(ctx, p.Planner, &cmd.Ops[i], stored[n].Key); err != nil {
-			return err
-		}
-	}
-	return nil
-}

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"slices"
 	"syscall"
 	"time"
 
@@ -16,8 +15,11 @@ import (
 )
 
 // memberProtocol is the ALPN protocol under which both sides exchange auth frames after the TLS
-// handshake. Older binaries negotiate no protocol, so their certificates must identify them.
+// handshake.
 const memberProtocol = "scribe-member/1"
+
+const noProtocolReason = "the peer does not negotiate " + memberProtocol + ", so it is no member, or its release is too old; " +
+	"upgrade every member to 0.9.0 first, or stop all members and start them under this release"
 
 // A Refusal reports that one side rejected a connection.
 type Refusal struct {
@@ -60,26 +62,20 @@ func (m *Members) Secure(ctx context.Context, raw net.Conn) (net.Conn, error) {
 		return nil, &Refusal{Reason: "it does not use TLS, which this node requires (cluster.tls)"}
 	}
 	used := m.used.Load()
-	config := used.config.Clone() // for older binaries, the TLS handshake verifies the certificate
-	config.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-		if !slices.Contains(hello.SupportedProtos, memberProtocol) {
-			return nil, nil
-		}
-		// The certificate is verified later, because an auth frame can explain a rejection better
-		// than a TLS alert. No CAs are listed. With a list, a node whose certificate is from
-		// another CA would send no certificate.
-		return &tls.Config{MinVersion: tls.VersionTLS13, NextProtos: []string{memberProtocol}, Certificates: config.Certificates,
-			ClientAuth: tls.RequireAnyClientCert, SessionTicketsDisabled: true}, nil
-	}
+	// The certificate is verified later, because an auth frame can explain a rejection better than a
+	// TLS alert. No CAs are listed. With a list, a node whose certificate is from another CA would send
+	// no certificate.
+	config := &tls.Config{MinVersion: tls.VersionTLS13, NextProtos: []string{memberProtocol}, Certificates: used.config.Certificates,
+		ClientAuth: tls.RequireAnyClientCert, SessionTicketsDisabled: true}
 	secure := tls.Server(conn, config)
 	if err := secure.HandshakeContext(ctx); err != nil {
 		lingerClose(conn) // after an alert
 		return nil, err
 	}
-	c := &handshake{m, used, accepts, secure, ""}
 	if secure.ConnectionState().NegotiatedProtocol == "" {
-		return secure, c.authenticatePeer(nil)
+		return nil, &Refusal{Reason: noProtocolReason}
 	}
+	c := &handshake{m, used, accepts, secure, ""}
 	return secure, c.runAcceptor()
 }
 
@@ -139,17 +135,10 @@ func (m *Members) dialOnce(ctx context.Context, addr string, checkHost bool) (ne
 
 	asked := false // whether the peer requested our certificate, as every member does
 	// verifyCertificate replaces the verification of crypto/tls, because the expected name depends
-	// on the certificate's content. Normally runDialer calls it after the handshake, and reports a
-	// rejection in an auth frame. An older binary negotiates no protocol and reads no such frame,
-	// so it is verified during the handshake, and learns of a rejection from a TLS alert.
+	// on the certificate's content. runDialer calls it after the handshake, and reports a rejection in
+	// an auth frame.
 	c.conn = tls.Client(conn, &tls.Config{MinVersion: tls.VersionTLS13, ServerName: name, NextProtos: []string{memberProtocol},
 		InsecureSkipVerify: true, // see verifyCertificate
-		VerifyConnection: func(state tls.ConnectionState) error {
-			if state.NegotiatedProtocol == "" {
-				return refusalFor(c.verifyCertificate(&state))
-			}
-			return nil
-		},
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 			asked = true
 			return &c.used.certificate, nil
@@ -172,8 +161,7 @@ func (m *Members) dialOnce(ctx context.Context, addr string, checkHost bool) (ne
 	case !asked:
 		err = &Refusal{Reason: "the peer did not request a client certificate, so it is not a member (cluster.tls_ca_file)"}
 	case c.conn.ConnectionState().NegotiatedProtocol == "":
-		// An older binary exchanges no auth frames, so its certificate alone must identify it.
-		err = c.authenticatePeer(nil)
+		err = &Refusal{Reason: noProtocolReason}
 	default:
 		// The exchange of auth frames takes no context, so a cancellation closes the connection.
 		stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
@@ -187,14 +175,6 @@ func (m *Members) dialOnce(ctx context.Context, addr string, checkHost bool) (ne
 		return nil, fmt.Errorf("TLS: %w", err)
 	}
 	return c.conn, nil
-}
-
-// refusalFor returns a Refusal for problem, or nil if it is empty.
-func refusalFor(problem string) error {
-	if problem == "" {
-		return nil
-	}
-	return &Refusal{Reason: problem}
 }
 
 // A handshake authenticates the two nodes of a connection to each other.
@@ -289,7 +269,7 @@ func lingerClose(conn interface {
 }
 
 // authenticatePeer checks the peer's certificate and proofs, and returns an error if it is not a
-// member. Older binaries send no proofs.
+// member.
 func (c *handshake) authenticatePeer(proofs []proof) error {
 	state := c.conn.ConnectionState()
 	if problem := c.verifyCertificate(&state); problem != "" {

@@ -14,12 +14,8 @@ import (
 const Setting = "erasure"
 
 // MaxPending limits the erasures that are ordered but not complete, so that the Setting stays below
-// 1 MiB. Members below LevelManyPending accept only MaxPendingBefore, which a proposer must enforce.
-const (
-	MaxPending       = 48000
-	MaxPendingBefore = 1024
-	LevelManyPending = 7
-)
+// 1 MiB.
+const MaxPending = 48000
 
 var (
 	// ErrStale indicates that a Change was derived from an earlier revision.

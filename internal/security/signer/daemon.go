@@ -10,9 +10,6 @@ import (
 	"github.com/scribe-ledger/scribe/sign"
 )
 
-// levelSigned is the feature level that introduces signatures (docs/reference/format/levels.md).
-const levelSigned = 3
-
 // A Daemon is a node's part in signing checkpoints. See the package comment.
 type Daemon struct {
 	host    *Host
@@ -132,9 +129,6 @@ func (d *Daemon) Step() (worked bool) {
 	// Once the ledger has a key of this cluster, the leader runs rounds and the others forward demand.
 	d.pause = 0
 	switch {
-	case st.Members.Level < levelSigned:
-		d.recordFault(reasonNoKey, "the ledger gets its signing key once all members run a version that supports signatures", now)
-		d.pause = d.host.Heartbeat
 	case state == nil || state.Inherited(d.host.ClusterID):
 		// Inherited keys must not sign checkpoints yet. A restored or recovered ledger may lack
 		// entries that they have signed, so a new checkpoint could contradict an earlier one.
@@ -156,7 +150,7 @@ func (d *Daemon) Step() (worked bool) {
 	if unsigned && d.pause == 0 {
 		d.pause = d.opts.Interval
 	}
-	d.maintainKeyFile(st, now)
+	d.maintainKeyFile(now)
 	worked = d.requestKeys(state, st, now) || worked
 	if SignsTimes(st.Members) {
 		d.stepTimes(st, now)

@@ -29,16 +29,15 @@ type fault struct {
 	epoch  epoch
 }
 
-// An epoch identifies the conditions that signing depends on. After a change of leader, feature
-// level or key, callers wait for signatures again.
+// An epoch identifies the conditions that signing depends on. After a change of leader
+// or key, callers wait for signatures again.
 type epoch struct {
 	term, leader, changes uint64
-	level                 uint16
 }
 
 func (d *Daemon) currentEpoch() epoch {
 	st := d.host.Status()
-	e := epoch{term: st.Term, leader: st.Leader, level: st.Members.Level}
+	e := epoch{term: st.Term, leader: st.Leader}
 	if state := d.host.Ledger().Signing(); state != nil {
 		e.changes = state.Changes
 	}
@@ -89,7 +88,7 @@ func (d *Daemon) observeProgress(state *sign.State, size uint64, now time.Time) 
 	w := &d.progress
 	paused := now.Sub(w.observedAt) > stallThreshold/2 // the process was paused or idle
 	w.observedAt = now
-	// A new leader, key or feature level gets the full stallThreshold.
+	// A new leader or key gets the full stallThreshold.
 	if e := d.currentEpoch(); e != w.epoch {
 		w.epoch, w.since = e, time.Time{}
 	}

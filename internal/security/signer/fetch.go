@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/sign"
 )
@@ -77,7 +76,7 @@ func (d *Daemon) sendKeyRequests(verifiers []string, st *raft.Status) (asked boo
 		f.recipient = key
 	}
 	for _, m := range st.Members.Members {
-		if m.ID == d.host.NodeID || d.host.PeerLevel(m.ID) < identity.LevelProofs {
+		if m.ID == d.host.NodeID {
 			continue
 		}
 		for _, v := range verifiers {

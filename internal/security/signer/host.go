@@ -56,8 +56,6 @@ type Host struct {
 	Propose func(data []byte) error
 	// Send queues a message for a member and reports whether the transport accepted it.
 	Send func(to uint64, payload []byte) bool
-	// PeerLevel returns the highest feature level that a member is known to support.
-	PeerLevel func(id uint64) uint16
 	// SendSecret is like Send for private keys. It returns false unless the connection is encrypted
 	// and the peer is authenticated.
 	SendSecret func(to uint64, payload []byte) bool

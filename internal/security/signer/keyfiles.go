@@ -23,7 +23,7 @@ type KeyFileOptions struct {
 	Dir string // the data directory
 	// Supplied is the operator's key file, or "". It is never written.
 	Supplied string
-	// Wrap stores the keys in Dir wrapped, once the directory is at identity.LevelWrappedKeys.
+	// Wrap stores the keys in Dir wrapped, once the directory is at identity.Floor.
 	// Without it, wrapped keys are stored in plaintext again.
 	Wrap bool
 	// Master returns the master keys, or nil until they have arrived. It is nil if the node has none.
@@ -252,14 +252,14 @@ func (f *KeyFiles) mustWrap(lines []keyLine) (bool, error) {
 		return false, nil
 	}
 	if slices.ContainsFunc(lines, func(line keyLine) bool { return line.isWrapped }) {
-		// An operator may have copied the file into a new directory, whose level is still low.
+		// A release at level 8 or 9 has wrapped them, or an operator has copied the file.
 		return true, nil
 	}
 	id, err := identity.Read(f.opts.FS, f.opts.Dir)
 	if err != nil {
 		return false, &KeyFileError{File: f.ownName(), Problem: fmt.Sprintf("cannot be written, because the feature level is unknown: %v", err)}
 	}
-	return id != nil && id.Level() >= identity.LevelWrappedKeys, nil
+	return id != nil && id.Level() >= identity.Floor, nil
 }
 
 // addWithoutMaster accepts only a key that lines already hold. added may be nil.

@@ -54,7 +54,7 @@ func wantKeys(t *testing.T, files *signer.KeyFiles, want ...*sign.Key) {
 
 // TestWrappedKeysAreNeverWrittenInPlaintext examines the disk at every step, and after a crash there.
 func TestWrappedKeysAreNeverWrittenInPlaintext(t *testing.T) {
-	mem, a, b := dirAtLevel(t, identity.LevelWrappedKeys), newKey(t, 1), newKey(t, 2)
+	mem, a, b := dirAtLevel(t, identity.Floor), newKey(t, 1), newKey(t, 2)
 	rnd := rand.New(rand.NewPCG(1, 2))
 	var disks []*vfs.Mem
 	watched := vfs.NewInject(mem, vfs.OnOp(func(vfs.Op) {
@@ -78,8 +78,8 @@ func TestWrappedKeysAreNeverWrittenInPlaintext(t *testing.T) {
 	wantKeys(t, wrappingFiles(t, mem, "A"))
 }
 
-func TestKeysAreNotWrappedBeforeTheirLevel(t *testing.T) {
-	mem, key := dirAtLevel(t, identity.LevelWrappedKeys-1), newKey(t, 1)
+func TestKeysAreNotWrappedBelowTheFloor(t *testing.T) {
+	mem, key := dirAtLevel(t, identity.Floor-1), newKey(t, 1)
 	testkit.NoError(t, wrappingFiles(t, mem, "A").Add(key))
 	if fileText(mem, "d/signing-key") != key.Secret()+"\n" {
 		t.Error("the file is not in the form that older versions read")
@@ -87,7 +87,7 @@ func TestKeysAreNotWrappedBeforeTheirLevel(t *testing.T) {
 }
 
 func TestLockedKeysAreKept(t *testing.T) {
-	mem, a, b := dirAtLevel(t, identity.LevelWrappedKeys), newKey(t, 1), newKey(t, 2)
+	mem, a, b := dirAtLevel(t, identity.Floor), newKey(t, 1), newKey(t, 2)
 	testkit.NoError(t, wrappingFiles(t, mem, "A").Add(a))
 	wrong := wrappingFiles(t, mem, "E")
 	testkit.NoError(t, wrong.Add(a))
@@ -102,7 +102,7 @@ func TestLockedKeysAreKept(t *testing.T) {
 }
 
 func TestWrappedKeyIsBoundToItsVerifier(t *testing.T) {
-	mem, a, b := dirAtLevel(t, identity.LevelWrappedKeys), newKey(t, 1), newKey(t, 2)
+	mem, a, b := dirAtLevel(t, identity.Floor), newKey(t, 1), newKey(t, 2)
 	testkit.NoError(t, wrappingFiles(t, mem, "A").Add(a))
 	text := fileText(mem, "d/signing-key")
 	forged := strings.Replace(text, a.Verifier(), b.Verifier(), 1)
@@ -113,7 +113,7 @@ func TestWrappedKeyIsBoundToItsVerifier(t *testing.T) {
 }
 
 func TestNothingIsWrappedWithoutFirstMasterKey(t *testing.T) {
-	mem, a, b := dirAtLevel(t, identity.LevelWrappedKeys), newKey(t, 1), newKey(t, 2)
+	mem, a, b := dirAtLevel(t, identity.Floor), newKey(t, 1), newKey(t, 2)
 	testkit.NoError(t, wrappingFiles(t, mem, "A").Add(a))
 	before := fileText(mem, "d/signing-key")
 	o := wrappingOptions(t, mem, "EA")

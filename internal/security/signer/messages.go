@@ -45,7 +45,7 @@ const (
 	hasAllKeys    flags = 1 << iota // all active keys
 	hasKey                          // at least one active key
 	hasInitialKey                   // an initial key, which the member is about to propose
-	hasLockedKey                    // a wrapped key on which the initial key depends; from level 8
+	hasLockedKey                    // a wrapped key on which the initial key depends
 	allFlags      = hasAllKeys | hasKey | hasInitialKey | hasLockedKey
 )
 

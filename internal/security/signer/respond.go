@@ -37,7 +37,7 @@ func (d *Daemon) replyWithRoot(now time.Time) bool {
 func (d *Daemon) localKeyFlags(state *sign.State, now time.Time) (f flags, err error) {
 	if state == nil || state.Inherited(d.host.ClusterID) {
 		if d.needsLockedKey(state) {
-			return d.lockedKeyFlag(), nil
+			return hasLockedKey, nil
 		}
 		c, _, err := d.initialKeyChange(state)
 		if c != nil || (err == nil && d.makeSuccessor(state, now)) {

@@ -8,7 +8,7 @@ import (
 	"github.com/scribe-ledger/scribe/sign"
 )
 
-// The messages with which a member fetches a private key, from feature level 5:
+// The messages with which a member fetches a private key:
 //
 //	key request  30 · X25519 public key 32 · verifier key of the requested key, the rest
 //	sealed key   31 · HPKE encapsulated key and ciphertext, the rest

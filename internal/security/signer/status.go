@@ -11,7 +11,7 @@ func (d *Daemon) Status() nodeapi.SigningStatus {
 	now := d.host.Now()
 	l := d.host.Ledger()
 	state := l.Signing()
-	out := nodeapi.SigningStatus{Entries: l.NextSeq(), AwaitsUpgrade: d.host.Status().Members.Level < levelSigned}
+	out := nodeapi.SigningStatus{Entries: l.NextSeq()}
 	if t := d.currentFault(); t != nil && now.Sub(t.since) >= d.opts.Timeout {
 		out.Problem = t.detail
 	}

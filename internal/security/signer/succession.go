@@ -14,10 +14,6 @@ import (
 // A recovery also ends with a succession, unless a member can keep the origin (keyToKeepOrigin). No
 // member therefore generates the new key before the leader has polled the others.
 
-// levelSuccession is the feature level that introduces successions
-// (docs/reference/format/levels.md).
-const levelSuccession = 4
-
 // Failover is the point at which this cluster took over the ledger from another.
 type Failover struct {
 	Former string // ID of the former cluster
@@ -28,7 +24,7 @@ type Failover struct {
 // hasFailedOver reports whether a failover has replaced the cluster that made the last key change
 // with this one.
 func (d *Daemon) hasFailedOver(state *sign.State) bool {
-	return state != nil && state.Cluster == d.host.Failover.Former && d.host.Status().Members.Level >= levelSuccession
+	return state != nil && state.Cluster == d.host.Failover.Former
 }
 
 // formerEnd returns the size and root at which the origin of state ends. It reports false unless

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/clock"
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -42,7 +41,7 @@ type confirmation struct {
 }
 
 // SignsTimes reports whether a ledger with membership m uses signed timestamps.
-func SignsTimes(m raft.Membership) bool { return m.Level >= identity.LevelRegions && m.HasRegions() }
+func SignsTimes(m raft.Membership) bool { return m.HasRegions() }
 
 // handleFreshness handles a freshness message.
 func (d *Daemon) handleFreshness(from uint64, m *clock.FreshnessMessage) {

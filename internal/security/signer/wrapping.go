@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/condition"
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/sign"
 )
@@ -26,8 +25,7 @@ const (
 
 // wrappingState tracks the form of the node's own key file, and the members that wait for a master key.
 type wrappingState struct {
-	level       uint16    // the feature level at the last attempt to rewrite the file
-	rewrittenAt time.Time // when that attempt was made
+	rewrittenAt time.Time // the last attempt to rewrite the file; zero before the first step
 	announcedAt time.Time // when this node last told the others about its locked key
 	lockedPeer  keyHolder // the last member that reported a locked key
 }
@@ -68,12 +66,13 @@ func (d *Daemon) rewriteKeyFile() {
 	}
 }
 
-// maintainKeyFile rewrites the key file when the feature level changes, and retries after a failure.
-func (d *Daemon) maintainKeyFile(st *raft.Status, now time.Time) {
+// maintainKeyFile rewrites the key file at the first step, when the directory has reached the floor,
+// and retries after a failure.
+func (d *Daemon) maintainKeyFile(now time.Time) {
 	w := &d.wrapping
 	isRetryDue := d.rewriteFailure.Load() != nil && now.Sub(w.rewrittenAt) >= rewriteRetryInterval
-	if st.Members.Level != w.level || isRetryDue {
-		w.level, w.rewrittenAt = st.Members.Level, now
+	if w.rewrittenAt.IsZero() || isRetryDue {
+		w.rewrittenAt = now
 		d.keysMu.Lock()
 		d.rewriteKeyFile()
 		d.keysMu.Unlock()
@@ -88,15 +87,8 @@ func (d *Daemon) maintainKeyFile(st *raft.Status, now time.Time) {
 
 // canStore reports whether this node can keep a key that another member sends now.
 func (d *Daemon) canStore(verifier string) bool {
-	switch files := d.opts.Files; {
-	case !files.wraps(), d.isLocked(verifier):
-		return true
-	case d.host.Status().Members.Level < identity.LevelWrappedKeys:
-		// A member that replays an old part of the log has yet to learn the cluster's level.
-		return d.host.IsReady()
-	default:
-		return !files.awaitsFirstMaster()
-	}
+	files := d.opts.Files
+	return !files.wraps() || d.isLocked(verifier) || !files.awaitsFirstMaster()
 }
 
 // needsLockedKey reports whether one of this node's locked keys decides how the ledger gets its initial
@@ -111,19 +103,11 @@ func (d *Daemon) needsLockedKey(state *sign.State) bool {
 	})
 }
 
-// lockedKeyFlag returns hasLockedKey, or 0 if a member may reject that flag.
-func (d *Daemon) lockedKeyFlag() flags {
-	if d.host.Status().Members.Level < identity.LevelWrappedKeys {
-		return 0
-	}
-	return hasLockedKey
-}
-
 // announceLockedKey tells the other members not to generate the initial key. They all need to know,
 // because a follower may generate it too.
 func (d *Daemon) announceLockedKey(st *raft.Status, now time.Time) {
 	w := &d.wrapping
-	if now.Sub(w.announcedAt) < proposeRetryInterval || d.lockedKeyFlag() == 0 {
+	if now.Sub(w.announcedAt) < proposeRetryInterval {
 		return
 	}
 	w.announcedAt = now
@@ -143,15 +127,11 @@ func (d *Daemon) awaitsLockedPeer(state *sign.State, now time.Time) bool {
 
 // whyNotGenerate returns the reason why wrapping keeps this node from generating the initial key, or "".
 func (d *Daemon) whyNotGenerate(state *sign.State, now time.Time) string {
-	canWrap := d.host.Status().Members.Level >= identity.LevelWrappedKeys
 	switch files := d.opts.Files; {
 	case d.awaitsLockedPeer(state, now):
 		return fmt.Sprintf("the new origin waits for node %d, which has the former signing key but not yet its master key",
 			d.wrapping.lockedPeer.by)
-	case files.wraps() && !canWrap && state == nil:
-		return fmt.Sprintf("signing.wrap_key keeps the first signing key from being created before feature level %d; run scribe upgrade confirm",
-			identity.LevelWrappedKeys)
-	case files.wraps() && canWrap && files.awaitsFirstMaster():
+	case files.wraps() && files.awaitsFirstMaster():
 		return "the new signing key waits for the master key, which has not arrived from the key service yet"
 	}
 	return ""
@@ -195,9 +175,6 @@ func (d *Daemon) PlaintextNotice() condition.Report {
 	if !d.opts.Files.wraps() || !d.opts.Files.hasPlaintext() {
 		return condition.Report{}
 	}
-	reason := "the node has not been able to wrap it yet"
-	if d.host.Status().Members.Level < identity.LevelWrappedKeys {
-		reason = fmt.Sprintf("signing.wrap_key takes effect at feature level %d; run scribe upgrade confirm", identity.LevelWrappedKeys)
-	}
-	return condition.Report{Code: condition.SigningKeyNotWrapped, Message: "the signing key is still stored in plaintext: " + reason}
+	return condition.Report{Code: condition.SigningKeyNotWrapped,
+		Message: "the signing key is still stored in plaintext: the node has not been able to wrap it yet"}
 }

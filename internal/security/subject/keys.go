@@ -75,8 +75,6 @@ type Options struct {
 	CheckLoss func(ctx context.Context, isWholeStore bool) error
 	// Access returns the table that has the ledger's tenants. It may be nil.
 	Access func() *access.Table
-	// Level returns the cluster's feature level. It may be nil if all features are available.
-	Level func() uint16
 	// IsWithheld reports whether no value may be decrypted now; see ErrWithheld. It may be nil.
 	IsWithheld func() bool
 	// Index is required by FindMissing and RecordLoss.
@@ -110,7 +108,6 @@ type keysState struct {
 	checkLoss                 func(context.Context, bool) error
 
 	access     func() *access.Table
-	level      func() uint16
 	isWithheld func() bool
 
 	index   keyIndex
@@ -151,9 +148,6 @@ func New(o Options) *Keys {
 	if o.Access == nil {
 		o.Access = func() *access.Table { return nil }
 	}
-	if o.Level == nil {
-		o.Level = func() uint16 { return erasure.LevelRetention }
-	}
 	if o.IsWithheld == nil {
 		o.IsWithheld = func() bool { return false }
 	}
@@ -164,7 +158,7 @@ func New(o Options) *Keys {
 	k := &keysState{ledger: o.Ledger, owner: o.Owner, master: o.Master, service: o.KeyService, isArchive: o.IsArchive, cache: newCache(),
 		store: store{objects: o.Objects, retry: o.Retry, now: o.Now, breaker: objstore.NewBreaker(),
 			readSlots: quota.NewSlots(readSlots), writeSlots: quota.NewSlots(writeSlots), checkWrite: o.CheckWrite, checkDestroy: o.CheckDestroy},
-		checkStore: o.CheckStore, checkRotation: o.CheckRotation, checkLoss: o.CheckLoss, access: o.Access, level: o.Level,
+		checkStore: o.CheckStore, checkRotation: o.CheckRotation, checkLoss: o.CheckLoss, access: o.Access,
 		isWithheld: o.IsWithheld, loading: make(semaphore, 1), index: keyIndex{o.Index, o.Now, make(semaphore, 1)}}
 	if k.owner == nil {
 		k.owner = soleOwner{&k.store}

@@ -34,16 +34,16 @@ func (k *Keys) PauseExpiry(ctx context.Context) error {
 }
 
 // RestartWrites makes every encrypted write that is in flight stale, as a cut does, so that it is
-// planned again. It does nothing below erasure.LevelRetention.
+// planned again.
 func (k *Keys) RestartWrites(ctx context.Context) error {
 	return k.repeatStatus(ctx, erasure.PeriodMarker)
 }
 
-// repeatStatus appends the unchanged status of a marker, if the ledger has subjects and can record it.
+// repeatStatus appends the unchanged status of a marker, if the ledger has subjects.
 func (k *Keys) repeatStatus(ctx context.Context, marker erasure.SubjectID) error {
 	for {
 		revision := k.ledger.Erasure().Revision
-		if revision == 0 || !k.canRecord(marker) {
+		if revision == 0 {
 			return nil
 		}
 		status, err := k.status(marker)

@@ -83,10 +83,6 @@ func (k *Keys) restoreObject(ctx context.Context, d destroyer, o Object, revives
 		// After a takeover, the former owner may still use the store, and would follow a tombstone.
 		// Replay records the erasure in this ledger instead, unless the subject has a hold.
 		if until, _ := k.owner.KeptUntil(time.Time{}); !until.IsZero() {
-			if !k.canRecord(id.Subject) {
-				// The ledger's feature level is too low to record this retention marker.
-				return false, nil
-			}
 			if _, err := k.Replay(ctx, id.Subject, erasure.Status{Erased: id.Generation}); !errors.Is(err, ErrHold) {
 				return true, unlessPending(err)
 			}

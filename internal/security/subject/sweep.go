@@ -109,18 +109,8 @@ func (k *Keys) recordExpiries(ctx context.Context, batch []lostExpiry, result *S
 	return unlessPending(k.completeAll(ctx, ordered))
 }
 
-// canRecord reports whether the ledger can store a status for id. A ledger that was restored from
-// before its upgrade cannot record a cut yet.
-func (k *Keys) canRecord(id erasure.SubjectID) bool {
-	return !id.IsRetentionMarker() || k.level() >= erasure.LevelRetention
-}
-
 // sweepSubject makes the ledger and the store agree about one subject, or adds that subject to expiries.
 func (k *Keys) sweepSubject(ctx context.Context, v *inventory, result *SweepResult, expiries *[]lostExpiry) error {
-	// A ledger that was restored from before its upgrade cannot record a retention marker yet.
-	if !k.canRecord(v.subject) {
-		return nil
-	}
 	s, err := k.status(v.subject)
 	if err != nil {
 		return err

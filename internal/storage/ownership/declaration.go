@@ -43,15 +43,14 @@ func (r *Record) predecessorsOf(cluster string) []string {
 }
 
 // declaration calls Options.Declaration, if that is set.
-func (k *Keeper) declaration() (_ Declaration, isSupported bool) {
+func (k *Keeper) declaration() Declaration {
 	if k.opts.Declaration == nil {
-		return Declaration{}, false
+		return Declaration{}
 	}
 	return k.opts.Declaration()
 }
 
 // lacksDeclaration reports whether this cluster has made a declaration that is not in r.
 func (k *Keeper) lacksDeclaration(r *Record) bool {
-	made, _ := k.declaration()
-	return !made.Restored.IsZero() && r.Declaration.Restored.IsZero()
+	return !k.declaration().Restored.IsZero() && r.Declaration.Restored.IsZero()
 }

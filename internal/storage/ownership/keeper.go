@@ -27,9 +27,9 @@ type Options struct {
 	// OnRead, if set, is called after each attempt to read the record, with an empty record if the
 	// attempt has failed. It must not start a check.
 	OnRead func(*Record)
-	// Declaration, if set, returns this cluster's own declaration. It returns the zero value and
-	// false while the feature level allows none in the record.
-	Declaration func() (_ Declaration, isSupported bool)
+	// Declaration, if set, returns this cluster's own declaration. Only the records of such a
+	// store list their predecessors.
+	Declaration func() Declaration
 }
 
 // The limits of Options.Period.
@@ -254,7 +254,7 @@ func (k *Keeper) stamped(r Record) Record {
 	r.Members = k.host.Members()
 	r.LeaseMillis, r.Size, r.Root = k.lease().Milliseconds(), size, root.String()
 	if k.lacksDeclaration(&r) {
-		r.Declaration, _ = k.declaration()
+		r.Declaration = k.declaration()
 	}
 	r.advanceRetention()
 	return r

@@ -145,7 +145,7 @@ func (k *Keeper) takenFrom(r *Record, keepsFormer bool) Record {
 	if !keepsFormer {
 		next.KeepsFormer, next.Since = r.KeepsFormer, r.Since
 	}
-	if _, isSupported := k.declaration(); isSupported {
+	if k.opts.Declaration != nil {
 		next.Predecessors = r.predecessorsOf(k.host.ClusterID)
 	}
 	return next

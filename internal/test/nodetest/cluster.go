@@ -34,7 +34,7 @@ type Cluster struct {
 	// Before is called before each step of a node. It may be nil.
 	Before func(m *Machine, step string)
 
-	Levels  map[uint64]uint16 // the feature levels that the members have announced
+	Levels  map[uint64]uint16 // the feature levels that members announce instead of identity.Level
 	Private bool              // the network supports SendSecret
 }
 

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
@@ -91,9 +90,7 @@ func NewWatermarkCluster(t *testing.T, fanIn int, tune func(*tier.Options), disk
 	}, func(o *node.Options) {
 		o.Ledger.SealBytes, o.Ledger.CompactFanIn, o.WAL.FileBytes = 2*LargeValueBytes, fanIn, 1<<20
 	})
-	c.Levels = map[uint64]uint16{}
 	for i, m := range c.Machines {
-		c.Levels[m.ID] = identity.Level
 		m.FS.SetLimit(diskBytes[i])
 	}
 	c.Leader()

@@ -3,6 +3,7 @@ package nodetest
 import (
 	"slices"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/raft"
 )
@@ -27,8 +28,10 @@ type testNetwork struct {
 func (c *Cluster) NetworkOf(id uint64) node.Network { return &testNetwork{c: c, from: id} }
 
 func (w *testNetwork) PeerLevel(id uint64) (level uint16, known bool) {
-	level, known = w.c.Levels[id]
-	return level, known
+	if level, ok := w.c.Levels[id]; ok {
+		return level, true
+	}
+	return identity.Level, true
 }
 
 func (w *testNetwork) SetPeers(peers []raft.Member) {

@@ -122,14 +122,6 @@ func (c *TierCluster) ForceCompaction() {
 	c.Tick(1)
 }
 
-// UpgradeAll makes nodes 1 to 9 announce the current feature level.
-func (c *Cluster) UpgradeAll() {
-	c.Levels = make(map[uint64]uint16)
-	for id := range uint64(9) {
-		c.Levels[id+1] = identity.Level
-	}
-}
-
 // Join adds a new node through the given member. Unless it is a learner, Join waits until it is a
 // voter.
 func (c *Cluster) Join(through *node.Node, id uint64, learner bool) *Machine {

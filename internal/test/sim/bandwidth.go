@@ -16,7 +16,7 @@ type lane uint8
 
 const (
 	messageLane lane = iota
-	entryLane        // appends and large requests; binaries without a feature level lack this lane
+	entryLane        // appends and large requests
 	bulkLane
 	lanes
 )
@@ -34,11 +34,11 @@ func drawLinks(r *rand.Rand, p *Plan) {
 }
 
 // laneOf returns the connection that carries a frame.
-func (f *frame) laneOf(kind raft.MessageKind, oldBinary bool) lane {
+func (f *frame) laneOf(kind raft.MessageKind) lane {
 	switch {
 	case f.class == bulkFrame:
 		return bulkLane
-	case !oldBinary && ((f.class == messageFrame && kind.CarriesEntries()) || (f.class == requestFrame && len(f.payload) >= raft.LargeBytes)):
+	case f.class == messageFrame && kind.CarriesEntries(), f.class == requestFrame && len(f.payload) >= raft.LargeBytes:
 		return entryLane
 	}
 	return messageLane

@@ -12,7 +12,7 @@ func TestLimitedBandwidth(t *testing.T) {
 	for seed := range uint64(6) {
 		draw := rand.New(rand.NewPCG(seed, 2))
 		result, err := Run(Config{Seed: seed + 1, Duration: 10 * time.Second, Alter: func(p *Plan) {
-			p.Bootstrap, p.Store, p.Rate, p.Older = BootstrapPlan{}, StorePlan{}, [classes]float64{}, 0
+			p.Bootstrap, p.Store, p.Rate = BootstrapPlan{}, StorePlan{}, [classes]float64{}
 			p.Nodes, p.LargeSize, p.Bandwidth = 3, 0, 0
 			p.Election = 5 // a frame just below raft.LargeBytes delays heartbeats by a third of a second
 			for p.Bandwidth == 0 {

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -100,10 +99,7 @@ func (w *World) runLoad() {
 
 // disruptCore forces elections and restarts, without the store in some seeds.
 func (w *World) disruptCore() {
-	// Below this level, a replay may need the store. See "A replay needs no store" in
-	// docs/internals/aging.md.
-	savesLookups := w.members().Level >= identity.LevelSavedLookups
-	if w.plan.Liveness.StoreDown && savesLookups {
+	if w.plan.Liveness.StoreDown {
 		w.evictEverything()
 		w.bucket.goDown()
 	}
@@ -159,8 +155,7 @@ func (w *World) killAndRestart() {
 // removeMembers asks for the removal of a member of the core, which the cluster must not allow if the
 // voters that remain cannot commit. In some seeds, it then removes a voter that is not repaired.
 func (w *World) removeMembers() {
-	// Members of an older level do not report the speed of their disks.
-	if w.countVoters() < 3 || w.members().Level < identity.Level {
+	if w.countVoters() < 3 {
 		return
 	}
 	// The longest sync has to end before a frozen disk stands out from the slow ones.

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/raft"
 )
@@ -87,9 +86,9 @@ func (w *World) requireLeaderInCore() {
 // checkSuccessor asks for a transfer to any voter, as a stopping leader does. The leader must not choose
 // the impaired voter.
 func (w *World) checkSuccessor(impaired *replica) {
-	// On small or slow disks, the other voters may be no better. Members of an older level report too little.
+	// On small or slow disks, the other voters may be no better.
 	areOthersBetter := !w.plan.Disks.AreSmall() && w.plan.Liveness.SyncTime == 0
-	if w.failed != nil || !areOthersBetter || w.members().Level < identity.Level {
+	if w.failed != nil || !areOthersBetter {
 		return
 	}
 	w.runFor(time.Second) // A new leader needs the voters' reports.

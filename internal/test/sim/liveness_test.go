@@ -12,7 +12,7 @@ func runLiveness(t *testing.T, seeds uint64, alter func(*rand.Rand, *Plan)) (tot
 	for seed := uint64(1); seed <= seeds; seed++ {
 		draw := rand.New(rand.NewPCG(seed, 3))
 		result, err := Run(Config{Seed: seed, Duration: 25 * time.Second, Alter: func(p *Plan) {
-			p.Nodes, p.Older, p.Election, p.Bootstrap = 3, 0, 5, BootstrapPlan{}
+			p.Nodes, p.Election, p.Bootstrap = 3, 5, BootstrapPlan{}
 			p.Liveness = LivenessPlan{On: true}
 			alter(draw, p)
 		}})

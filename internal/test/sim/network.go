@@ -100,9 +100,8 @@ func (p *port) SetPeers(peers []raft.Member) {
 
 // PeerLevel returns the feature level of a peer's binary, as its transport would report it.
 func (p *port) PeerLevel(id uint64) (level uint16, known bool) {
-	c, ok := p.links[id]
-	if !ok || c.to.oldBinary {
-		return 0, ok
+	if _, ok := p.links[id]; !ok {
+		return 0, false
 	}
 	return identity.Level, true
 }
@@ -170,7 +169,7 @@ func (p *port) Send(m raft.Message) {
 			size += 16 + len(m.Entries[i].Data)
 		}
 		f := frame{class: messageFrame, payload: raft.AppendMessage(make([]byte, 0, size), m)}
-		f.lane = f.laneOf(m.Kind, to.oldBinary)
+		f.lane = f.laneOf(m.Kind)
 		w.send(p.r, to, f)
 	}
 }
@@ -182,7 +181,7 @@ func (p *port) SendRequest(to uint64, payload []byte) bool {
 		return false
 	}
 	f := frame{class: requestFrame, payload: payload}
-	f.lane = f.laneOf(0, target.oldBinary)
+	f.lane = f.laneOf(0)
 	p.r.w.send(p.r, target, f)
 	return true
 }

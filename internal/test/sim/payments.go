@@ -71,7 +71,7 @@ func (p *payer) poll() {
 	}
 	w.runAfter(time.Duration(p.rand.ExpFloat64()*float64(paymentInterval)), p.poll)
 	r := w.nodes[p.rand.IntN(len(w.nodes))]
-	if r.node != nil && r.node.FeatureLevel() >= command.LevelPayments {
+	if r.node != nil {
 		p.send(r)
 	}
 }

@@ -69,7 +69,6 @@ func (c Class) String() string {
 // and file sizes.
 type Plan struct {
 	Nodes int // initial members
-	Older int // one in Older new machines runs an old binary until it restarts; 0 for none
 	// Rate is a probability per message or write for the classes up to LateApply, and per request
 	// for the classes from StoreCorruptUpload on. For the others it is the mean number of faults
 	// per simulated second. Zero disables a class.
@@ -112,7 +111,6 @@ type Plan struct {
 func drawPlan(r *rand.Rand) Plan {
 	p := Plan{
 		Nodes:     pick(r, 3, 3, 3, 3, 3, 3, 3, 5, 5, 5, 1),
-		Older:     4,
 		Clients:   13 + r.IntN(16),
 		Think:     pickMillis(r, 5, 20, 50),
 		Keys:      3 + r.IntN(12),

@@ -15,7 +15,6 @@ func drawRelays(r *rand.Rand, p *Plan) {
 		return
 	}
 	p.Relays = RelayPlan{Replicas: 2 + r.IntN(2), Spread: r.IntN(3) == 0}
-	p.Older = 0 // regions require the newest feature level
 }
 
 // regionOf returns the region of the machine with the given ID.

@@ -33,7 +33,6 @@ type replica struct {
 	old          bool              // its ID was reassigned while it still runs
 	rolledBack   bool              // its disk was rolled back and it has not rejoined yet
 	isInitial    bool              // starts with the list of initial members
-	oldBinary    bool              // reports no feature level until it restarts
 	join         *datadir.JoinInfo // set for a joining node
 	mayFailUntil time.Duration     // it may fail until then, because a disk call failed
 	hasBitRot    bool              // it has a flipped bit and has not been rebuilt since
@@ -71,9 +70,7 @@ func (w *World) addReplica(id uint64) *replica {
 	}
 	life := r.incarnation + 1
 	rate := 1 + w.plan.Skew*(2*w.rand.Float64()-1)
-	*r = replica{w: w, index: r.index, id: id, incarnation: life, rate: rate, offset: w.upTo(time.Second), oldBinary: w.plan.Older > 0 && w.rand.IntN(w.plan.Older) == 0}
-	// A node that only claims to be old would watch the owner record, but be sent no sessions.
-	r.oldBinary = r.oldBinary && w.bucket == nil
+	*r = replica{w: w, index: r.index, id: id, incarnation: life, rate: rate, offset: w.upTo(time.Second)}
 	r.port.r = r
 	r.disk = newDisk(w, r)
 	return r
@@ -406,7 +403,6 @@ func (r *replica) stop() {
 	if n == nil {
 		return
 	}
-	r.oldBinary = false
 	r.node = nil
 	r.port.peers = r.port.peers[:0]
 	clear(r.port.links)

@@ -194,7 +194,7 @@ func (s *signatures) allSigned() bool {
 			continue
 		}
 		st := r.node.SigningStatus()
-		able = able || st.HasKey || (st.Origin == "" && r.node.Status().Level >= 3)
+		able = able || st.HasKey || st.Origin == ""
 		all = all && st.Origin != "" && st.Shown == st.Entries
 	}
 	return all || !able

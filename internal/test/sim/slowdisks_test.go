@@ -37,7 +37,7 @@ func TestSlowDisks(t *testing.T) {
 			const observed = 12 * time.Second
 			w := newWorld(Config{Seed: 1, Alter: func(p *Plan) {
 				p.Bootstrap, p.Store, p.Protect, p.Clocks = BootstrapPlan{}, StorePlan{}, KeysPlan{}, 0
-				p.Rate, p.Older, p.Bandwidth = [classes]float64{}, 0, 0
+				p.Rate, p.Bandwidth = [classes]float64{}, 0
 				p.Nodes, p.Election, p.Clients, p.Think = len(c.syncTimes), 5, 6, 100*time.Millisecond
 			}})
 			w.runFor(4 * time.Second)

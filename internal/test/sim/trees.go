@@ -4,7 +4,6 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -19,7 +18,7 @@ func (w *World) requestTrees(random *rand.Rand) {
 	}
 	w.runAfter(time.Duration(random.ExpFloat64()*float64(treeInterval)), func() { w.requestTrees(random) })
 	r := w.nodes[random.IntN(len(w.nodes))]
-	if r.node != nil && !r.node.Driver().Probe().Rebuilding && r.node.Status().Level >= identity.LevelProofs {
+	if r.node != nil && !r.node.Driver().Probe().Rebuilding {
 		r.node.Driver().BeginTree(r.clock().Add(requestTimeout))
 		r.scheduleStep(evTurn)
 	}

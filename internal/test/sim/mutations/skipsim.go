@@ -23,7 +23,7 @@ const (
 	ownNetwork        = "it replaces the transport"
 	ownStore          = "it uses an in-memory store"
 	rareTiming        = "few seeds reach the required interleaving"
-	sameBinary        = "its old binaries run the current code and only report an older level"
+	sameBinary        = "all of its nodes have the same feature level"
 	smallFiles        = "it has no large files, and the package tests are more precise"
 	storageOnly       = "the package and single-node storage tests find it faster"
 	unboundedMemory   = "it does not limit memory"
