@@ -2,6 +2,7 @@ package httpapi_test
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -17,11 +18,9 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/integer"
 	"github.com/scribe-ledger/scribe/internal/base/listwire"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/server/wiring"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/ledger/command"
-	"github.com/scribe-ledger/scribe/merkle"
-	"github.com/scribe-ledger/scribe/tlog"
 )
 
 const (
@@ -206,30 +205,31 @@ func TestSpellingOfHeadersDoesNotMatter(t *testing.T) {
 	}
 }
 
-// An older release has stored the hash of the request as it was sent.
-func TestRetryOfAWriteFromBeforeCanonicalHashes(t *testing.T) {
-	n := startNode(t, withoutKeyStore)
-	sent := merkle.Hash{1}
-	write := func(principal, key string, both *command.RequestHashes) (ledger.Receipt, error) {
-		return n.node.Write(t.Context(), &ledger.Command{Ops: []ledger.WriteOp{{Op: tlog.OpPut, Key: []byte("k")}},
-			Principal: principal, IdempotencyKey: key, RequestHash: sent, Hashes: both})
-	}
-	anonymous, err := write("", "anonymous", nil)
-	testkit.NoError(t, err)
-	n.as("root", "admin", "")
-	owned, err := write("root", "owned", nil)
-	testkit.NoError(t, err)
+// An asSentWriter stores the hash of a request as it was sent, as ledgers below feature level 8 did.
+type asSentWriter struct{ wiring.Backend }
 
-	for key, first := range map[string]ledger.Receipt{"anonymous": anonymous, "owned": owned} {
-		first.Replayed = true
-		if r, err := write("root", key, &command.RequestHashes{AsSent: sent, Canonical: merkle.Hash{2}}); err != nil || r != first {
-			t.Errorf("%s: got %+v, %v, want %+v", key, r, err, first)
-		}
+func (w asSentWriter) Write(ctx context.Context, cmd *ledger.Command) (ledger.Receipt, error) {
+	if cmd.Hashes != nil {
+		cmd.RequestHash, cmd.Hashes = cmd.Hashes.AsSent, nil
 	}
-	_, err = write("root", "owned", &command.RequestHashes{AsSent: merkle.Hash{3}, Canonical: merkle.Hash{2}})
-	if !errors.Is(err, ledger.ErrIdempotencyMismatch) {
-		t.Errorf("another request got %v", err)
-	}
+	return w.Backend.Write(ctx, cmd)
+}
+
+func TestRetryOfAWriteFromBeforeCanonicalHashes(t *testing.T) {
+	n := startNode(t)
+	n.serve(httpapi.New(httpapi.Options{Backend: httpapi.Always(asSentWriter{wiring.NewBackend(n.node)})}))
+	anonymous := n.want(201, batchOf(someBatch), keyed("anonymous"))
+	n.want(422, batchOf(reencoded), keyed("anonymous"))
+	root := n.as("root", "admin", "")
+	owned := root.want(201, batchOf(someAdd), keyed("owned"))
+	root.serve(httpapi.New(httpapi.Options{Backend: httpapi.Always(wiring.NewBackend(n.node))}))
+
+	root.want(201, batchOf(someAdd), keyed("owned")).isReplayOf(owned)
+	root.want(422, batchOf(someAdd+","+someAdd), keyed("owned"))
+	root.want(201, batchOf(someBatch), keyed("anonymous")).hasHeader(replayed, "1").has(anonymous.body[:strings.Index(anonymous.body, `,"balances"`)])
+	first := root.want(201, batchOf(someAdd), keyed("new"))
+	root.want(201, batchOf(" "+someAdd), keyed("new")).isReplayOf(first)
+	root.wantValue("n", "210", "")
 }
 
 func TestNoHashOfPlaintextIsStored(t *testing.T) {

@@ -142,7 +142,7 @@ func TestSkippedSegmentsAreReported(t *testing.T) {
 	c := startNode(t, segments.apply)
 	var id string
 	for _, key := range []string{"old", "new"} {
-		segments.isUpgraded.Store(key == "new")
+		segments.hasEnded.Store(key == "new")
 		c.want(201, "PUT /v1/kv/"+key+" plain")
 		id = c.put(key, "v", "ann")
 		if key == "old" {

@@ -111,18 +111,17 @@ func TestTenantReadsOneValueOfEachSubject(t *testing.T) {
 }
 
 func TestTenantFindsSubjectsInAllKindsOfSegment(t *testing.T) {
-	var segments olderSegments
-	admin := startAdmin(t, segments.apply)
-	shared := admin.put("shop/shared", "v", "shared")
-	shop, clinic := admin.addTenants()
+	var older olderSegments
+	admin := startNode(t, older.apply).as("root", "admin", "")
+	shop, clinic := admin.as("shop", "writer", `,"tenant":"shop","manage_subjects":true,"prefixes":["shop/old"]`), admin.addTenant("clinic")
 	old := shop.put("shop/old", "v", "old")
 	foreign := []string{clinic.put("clinic/old", "v", "old")}
-	admin.want(200, "POST /v1/admin/seal") // without a subject index
+	older.seal(admin)
 
-	segments.isUpgraded.Store(true)
-	// Of these values of the subject, only the last is the shop's.
+	// Only the last value of this subject is the shop's, which gets that prefix afterward.
 	admin.putMany("other/", "shared", 300)
-	shop.want(201, "PUT /v1/kv/shop/shared w") // inherits the subject
+	shared := admin.put("shop/shared", "v", "shared")
+	shop = admin.as("whole", "writer", `,"tenant":"shop","manage_subjects":true`)
 	twice := shop.putMany("shop/", "twice", 3)
 	shop.admin(200, "erase", "twice")
 	shop.put("shop/again", "v", "twice")

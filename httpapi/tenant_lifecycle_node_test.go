@@ -122,11 +122,12 @@ func TestClosingErasesATenantExceptForHolds(t *testing.T) {
 	}
 }
 
-func TestClosingReachesThePrefixOfAKeyRevokedBeforeTheUpgrade(t *testing.T) {
+func TestClosingReachesThePrefixOfAKeyRevokedWithoutARecord(t *testing.T) {
 	admin, _, clinic := startTenants(t)
 	admin.as("old", "writer", `,"tenant":"shop","prefixes":["2025/"]`).put("2025/1", "v", "ann")
-	// An older release did not record the prefixes of a revoked access key.
-	testkit.NoError(t, admin.node.ChangeKeys(t.Context(), "root", func(keys *access.Table) (access.Change, error) { return keys.Revoke("old") }))
+	// Ledgers below feature level 8 did not record the prefixes of a revoked access key.
+	revoke := func(keys *access.Table) (access.Change, error) { return keys.Revoke("old") }
+	testkit.NoError(t, admin.node.ChangeKeys(t.Context(), "root", revoke))
 	admin.as("heir", "writer", `,"tenant":"clinic","prefixes":["2025/c/"]`).put("2025/c/1", "v", "ann")
 	clinic.put("clinic/1", "v", "ann")
 	if got, err := admin.client().CloseTenant(t.Context(), "shop"); err != nil || got.Erased != 1 || !got.Complete {
@@ -137,12 +138,11 @@ func TestClosingReachesThePrefixOfAKeyRevokedBeforeTheUpgrade(t *testing.T) {
 }
 
 func TestTenantsHoldCoversEarlierValuesUnderItsPrefixes(t *testing.T) {
-	var segments olderSegments
-	admin := startAdmin(t, segments.apply)
+	var older olderSegments
+	admin := startNode(t, older.apply).as("root", "admin", "")
 	earlier := admin.put("shop/1", "v", "ann")
-	admin.want(200, "POST /v1/admin/seal")
-	segments.isUpgraded.Store(true)
-	shop, clinic := admin.addTenants()
+	older.seal(admin)
+	shop, clinic := admin.addTenant("shop"), admin.addTenant("clinic")
 	shop.put("shop/2", "v", "ann")
 	clinic.put("clinic/1", "v", "ann")
 	shop.admin(200, "hold", "ann")

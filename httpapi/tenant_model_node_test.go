@@ -1,7 +1,6 @@
 package httpapi_test
 
 import (
-	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -15,14 +14,12 @@ import (
 // A person is a name within a tenant. The values of a person have the keys TENANT/NAME/N.
 type person struct{ tenant, name string }
 
-var modelTenants = []string{"shop", "clinic", "bank"}
-
 // A modelValue is one version of a key.
 type modelValue struct {
 	person
 	isReadable bool
 	isByTenant bool // the tenant's access key has named the subject
-	isCurrent  bool // its writer has named the subject after the tenant was added
+	isCurrent  bool // its writer has named the subject while the tenant existed
 }
 
 // A tenantModel knows whose each value is, but not which subject it has.
@@ -35,40 +32,38 @@ type tenantModel struct {
 	order          []string               // the contents, as in the ledger
 	held           map[string]bool        // by name
 	erased         map[person]bool        // with a tenant
-	isUpgraded     bool
+	hasTenants     bool
 	outcomes       map[string]int
 }
 
 // TestErasuresOfTenantsAgainstModel mixes the writes and imports of an admin, a backend and tenants, from
-// before and after the tenants were added and segments got a subject index, with holds and erasures.
+// before and after the tenants exist, with holds and erasures.
 func TestErasuresOfTenantsAgainstModel(t *testing.T) {
 	for seed := range uint64(6) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			var segments olderSegments
-			admin := startAdmin(t, segments.apply)
+			var older olderSegments
+			admin := startNode(t, older.apply).as("root", "admin", "")
 			m := &tenantModel{t: t, rand: rand.New(rand.NewPCG(seed, 0)), admin: admin, backend: admin.as("backend", "writer", ""),
-				tenants: map[string]*caller{},
+				tenants: map[string]*caller{"shop": nil, "clinic": nil, "bank": nil},
 				values:  map[string]*modelValue{}, held: map[string]bool{}, erased: map[person]bool{}, outcomes: map[string]int{}}
 			for step := range 300 {
-				if step == 20 {
-					for _, name := range modelTenants {
-						m.tenants[name] = admin.as(name, "writer", `,"tenant":"`+name+`","manage_subjects":true`)
+				if step == 30 {
+					if seed%2 == 0 {
+						older.seal(admin)
 					}
-				}
-				if step == 60 {
-					if seed%2 == 0 { // into a segment without a subject index
-						admin.want(200, "POST /v1/admin/seal")
+					older.end()
+					for _, name := range []string{"shop", "clinic", "bank"} {
+						m.tenants[name] = admin.addTenant(name)
 					}
-					segments.isUpgraded.Store(true)
-					m.isUpgraded = true
+					m.hasTenants = true
 				}
-				p := person{m.pick(modelTenants...), m.pick("ann", "bob", "cy", "di")}
+				p := person{m.pick("shop", "clinic", "bank"), m.pick("ann", "bob", "cy", "di")}
 				switch n := m.rand.IntN(100); {
-				case n < 70 || step < 30:
+				case n < 70 || !m.hasTenants:
 					m.write(p)
-				case n < 72 && m.isUpgraded:
+				case n < 72:
 					admin.want(200, "POST /v1/admin/seal")
-				case n < 76 && m.isUpgraded:
+				case n < 76:
 					m.toggleHold(p.name)
 				default:
 					m.erase(p)
@@ -88,10 +83,13 @@ func (m *tenantModel) pick(words ...string) string { return words[m.rand.IntN(le
 func (c *caller) client() *client.Client { return c.connect(client.Options{Key: c.secret}, nil) }
 
 func (m *tenantModel) write(p person) {
-	w := []*caller{m.admin, m.backend, m.tenants[p.tenant], m.tenants[p.tenant]}[m.rand.IntN(4)]
-	w = cmp.Or(w, m.admin)
+	writers := []*caller{m.admin, m.backend}
+	if m.hasTenants {
+		writers = append(writers, m.tenants[p.tenant], m.tenants[p.tenant])
+	}
+	w := writers[m.rand.IntN(len(writers))]
 	key, value := fmt.Sprintf("%s/%s/%d", p.tenant, p.name, m.rand.IntN(3)), fmt.Sprint("v", len(m.order))
-	v := &modelValue{person: p, isReadable: true, isByTenant: w == m.tenants[p.tenant], isCurrent: len(m.tenants) > 0}
+	v := &modelValue{person: p, isReadable: true, isByTenant: w == m.tenants[p.tenant], isCurrent: m.hasTenants}
 	switch m.pick("put", "batch", "stream", "import", "inherit") {
 	case "put":
 		w.put(key, value, p.name)

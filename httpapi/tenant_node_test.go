@@ -13,28 +13,32 @@ import (
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
-// olderSegments makes a node write segments without a subject index, as a directory below the floor does.
-type olderSegments struct{ isUpgraded atomic.Bool }
+// olderSegments makes a node write segments without a subject index, as ledgers below feature level 7
+// did, until end is called.
+type olderSegments struct{ hasEnded atomic.Bool }
 
 func (s *olderSegments) apply(o *node.Options, _ *httpapi.Options) {
-	o.Ledger.IsAtFloor = s.isUpgraded.Load
+	o.Ledger.IsAtFloor = s.hasEnded.Load
+}
+
+func (s *olderSegments) end() { s.hasEnded.Store(true) }
+
+// seal writes the last segment without a subject index.
+func (s *olderSegments) seal(admin *caller) {
+	admin.want(200, "POST /v1/admin/seal")
+	s.end()
 }
 
 func startTenants(t *testing.T, changes ...func(*node.Options, *httpapi.Options)) (admin, shop, clinic *caller) {
-	admin = startAdmin(t, changes...)
-	shop, clinic = admin.addTenants()
-	return admin, shop, clinic
+	admin = startNode(t, changes...).as("root", "admin", "")
+	return admin, admin.addTenant("shop"), admin.addTenant("clinic")
 }
 
-// startAdmin starts a protected ledger without tenants. A subject that is named now belongs to no tenant,
-// whatever its key, like those that older releases wrote under a tenant's prefix.
-func startAdmin(t *testing.T, changes ...func(*node.Options, *httpapi.Options)) *caller {
-	return startNode(t, changes...).as("root", "admin", "")
-}
-
-func (c *caller) addTenants() (shop, clinic *caller) {
-	return c.as("shop", "writer", `,"tenant":"shop","manage_subjects":true`),
-		c.as("clinic", "writer", `,"tenant":"clinic","manage_subjects":true`)
+// addTenant returns a writer of a new tenant. The values that are already under its prefix keep their
+// subjects, which belong to no tenant.
+func (c *caller) addTenant(name string) *caller {
+	c.t.Helper()
+	return c.as(name, "writer", `,"tenant":"`+name+`","manage_subjects":true`)
 }
 
 func (c *caller) adminByID(status int, action, id string) reply {
@@ -58,9 +62,9 @@ func TestTenantKeyOptions(t *testing.T) {
 }
 
 func TestTenantsHaveSeparateSubjects(t *testing.T) {
-	admin := startAdmin(t)
+	admin := startNode(t).as("root", "admin", "")
 	shared := admin.put("shop/old", "o", "ann")
-	shop, clinic := admin.addTenants()
+	shop, clinic := admin.addTenant("shop"), admin.addTenant("clinic")
 	own, foreign := shop.put("shop/1", "s", "ann"), clinic.put("clinic/1", "c", "ann")
 	// One command inherits two subjects of one name, and names a third.
 	admin.want(201, batchOf(putOp("shop/1", "s2", ""), putOp("clinic/1", "c2", ""), putOp("z", "z", `,"subject":"ann"`)))
@@ -181,6 +185,34 @@ func TestAppendOnly(t *testing.T) {
 	log.wantList("GET /v1/range", "t/a=v t/b=v@ann t/c=v t/d=v t/e=v t/f=v t/g=v")
 }
 
+func TestAdminPutKeepsTheTenantsSubject(t *testing.T) {
+	admin, shop, _ := startTenants(t)
+	own := shop.put("shop/1", "v", "ann")
+	for _, key := range []string{"shop/2", "shop/3", "shop/4"} {
+		shop.put(key, "v", "ann")
+	}
+	shop.want(200, "DELETE /v1/kv/shop/2")
+	retry := func() string { return admin.want(201, "PUT /v1/kv/shop/1 w", of("ann"), "Idempotency-Key: k").body }
+	first := retry()
+	const ann = `,"subject":"ann"`
+	admin.want(201, batchOf(putOp("shop/2", "w", ann), putOp("shop/2", "x", ""), putOp("shop/new", "w", ann)))
+	admin.stream("", []string{putOp("shop/3", "w", "")}, of("ann"))
+	admin.put("shop/4", "w", "bob")
+	shop.admin(200, "describe", "bob")
+	shop.admin(200, "erase", "ann")
+	shop.wantList("GET /v1/range", "shop/1! shop/2! shop/3! shop/4=w@bob shop/new!")
+
+	admin.put("shop/1", "x", "bob")
+	if again := retry(); again != first {
+		t.Errorf("the retry got %s, want %s", again, first)
+	}
+	admin.want(422, "PUT /v1/kv/shop/1 w", of("bob"), "Idempotency-Key: k")
+	admin.want(409, batchOf(putOp("shop/2", "y", ann)), "X-Scribe-Unless-Erased: 1").has(`"op_index":0`)
+	if id := admin.put("shop/2", "y", "ann"); id != own {
+		t.Errorf("after the erasure, the subject is %s, want %s", id, own)
+	}
+}
+
 func TestAdminBulkUpdateCreatesNoSubjects(t *testing.T) {
 	admin, shop, _ := startTenants(t)
 	var ops []string
@@ -195,18 +227,18 @@ func TestAdminBulkUpdateCreatesNoSubjects(t *testing.T) {
 }
 
 func TestNamesakesStayWithinPrefixes(t *testing.T) {
-	admin := startAdmin(t)
+	admin := startNode(t).as("root", "admin", "")
 	find := func(c *caller, fields string) reply {
 		return c.want(200, `POST /v1/admin/subjects/describe {"namesakes":true,`+fields+`}`)
 	}
 	const ann, none = `"subject":"ann"`, `"namesakes":{"subjects":[]}`
 	shared := admin.put("clinic/0", "v", "ann")
 	admin.put("z", "v", "ann")
-	admin.put("shop/b", "v", "bob")
+	admin.put("bank/b", "v", "bob")
 	admin.put("shop/0", "v", "ann")
-	shop, clinic := admin.addTenants()
+	shop, clinic := admin.addTenant("shop"), admin.addTenant("clinic")
 	foreign := clinic.put("clinic/1", "v", "ann")
-	find(clinic, `"subject":"bob"`).has(none)
+	find(admin.addTenant("bank"), ann).has(none)
 	shop.want(201, "PUT /v1/kv/shop/0 w")
 	own := shop.put("shop/1", "v", "ann")
 	for _, r := range []reply{find(shop, ann), find(shop, `"subject_id":"`+own+`"`), find(admin, ann+`,"tenant":"shop"`)} {
@@ -222,10 +254,11 @@ func TestNamesakesStayWithinPrefixes(t *testing.T) {
 }
 
 func TestKeyDecidesTheTenant(t *testing.T) {
-	admin := startAdmin(t)
+	admin := startNode(t).as("root", "admin", "")
 	retry := func() string { return admin.want(201, "PUT /v1/kv/shop/old v", of("ann"), "Idempotency-Key: k").body }
 	first := retry()
-	shop, _ := admin.addTenants()
+	shop := admin.addTenant("shop")
+	admin.addTenant("clinic")
 	if again := retry(); again != first {
 		t.Errorf("the retry got %s, want %s", again, first)
 	}
@@ -285,15 +318,14 @@ func TestNameWithoutTenant(t *testing.T) {
 }
 
 func TestNamesakesInOlderSegments(t *testing.T) {
-	var segments olderSegments
-	admin := startAdmin(t, segments.apply)
+	var older olderSegments
+	admin := startNode(t, older.apply).as("root", "admin", "")
 	shared := admin.put("shop/0", "v", "ann")
-	shop, _ := admin.addTenants()
+	shop := admin.addTenant("shop")
+	admin.addTenant("clinic")
 	shop.put("shop/1", "v", "ann")
 	shop.put("shop/2", "v", "bob")
-	admin.admin(404, "hold", "bob").has("in the tenant shop")
-	admin.want(200, "POST /v1/admin/seal")
-	segments.isUpgraded.Store(true)
+	older.seal(admin)
 	admin.admin(404, "describe", "bob").has("in the tenant shop").lacks("clinic")
 	shop.admin(200, "erase", "bob").lacks(`"left`)
 	shop.admin(200, "erase", "ann").has(`"left":{"subjects":[],"incomplete":"segments from before`)

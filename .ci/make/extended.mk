@@ -90,18 +90,14 @@ compat-clients: build sdk-tools $(UPGRADED) ## run the scribe command and the cl
 $(BIN)/release/%:
 	$(COMPAT)/extract.sh $* $@
 
-# The commit of the newest release with a lower feature level than the checkout's. Only an upgrade
-# from such a release must be confirmed, and has a way back that the confirmation ends.
+# The commit of the newest release below the floor of the feature levels.
 OLDER ?= d8e5156
 
-# The commit of the last release that cannot read a wrapped signing key.
-BEFORE_WRAPPING := 3d4b01e
-
 .PHONY: upgrade
-upgrade: $(BIN)/older/$(OLDER)/scribe-node $(BIN)/older/$(RELEASE)/scribe-node $(BIN)/older/$(BEFORE_WRAPPING)/scribe-node ## upgrade RELEASE node by node under load, and OLDER also back; UPGRADE=-quiet also checks pauses
-	$(GO) test $(E2E)/cluster -tags upgrade -run '^TestRollingUpgrade$$' -count 1 -v -older $(abspath $(BIN))/older/$(RELEASE)
-	$(GO) test $(E2E)/cluster -tags upgrade -run '^TestUpgradeAndBack$$' -count 1 -v -older $(abspath $(<D)) $(UPGRADE)
-	$(GO) test $(E2E)/keys -tags upgrade -run '^TestWrappingWaitsForUpgrade$$' -count 1 -v -older $(abspath $(BIN))/older/$(BEFORE_WRAPPING)
+upgrade: $(BIN)/older/$(OLDER)/scribe-node $(BIN)/older/$(RELEASE)/scribe-node ## upgrade RELEASE node by node and back under load, and raise OLDER to the floor; UPGRADE=-quiet also checks pauses
+	$(GO) test $(E2E)/cluster -tags upgrade -run '^Test(RollingUpgrade|UpgradeAndBack)$$' -count 1 -v -older $(abspath $(BIN))/older/$(RELEASE) $(UPGRADE)
+	$(GO) test $(E2E)/cluster -tags upgrade -run '^TestFloor' -count 1 -v -older $(abspath $(<D)) -bridge $(abspath $(BIN))/older/$(RELEASE)
+	$(GO) test $(E2E)/regions -tags upgrade -run '^TestFailoverBelowFloor$$' -count 1 -v -older $(abspath $(<D))
 
 CHART_TOOLS := tool-helm tool-kubectl tool-kube-apiserver $(TOOLS)/etcd
 TEST_CONTAINERS = PATH="$$PATH:$(abspath $(BIN))" $(GO) test ./deploy/container -tags containers -count 1 -timeout 30m -v \
@@ -119,7 +115,7 @@ test-chart: build $(BIN)/versitygw $(CHART_TOOLS) | $(BIN)/release/$(OLDER) ## i
 OUTAGE ?= 5m
 
 .PHONY: routine
-routine: $(BIN)/older/$(OLDER)/scribe-node $(BIN)/versitygw ## upgrade, cut the power, move, replace a node, lose S3 for OUTAGE (5m) and fill the disk, with no repair; ROUTINE takes flags
+routine: $(BIN)/older/$(RELEASE)/scribe-node $(BIN)/versitygw ## upgrade, cut the power, move, replace a node, lose S3 for OUTAGE (5m) and fill the disk, with no repair; ROUTINE takes flags
 	$(GO) test $(E2E)/routine -tags upgrade -count 1 -timeout 30m -v -older $(abspath $(<D)) -outage $(OUTAGE) $(ROUTINE)
 
 .PHONY: disaster

@@ -29,8 +29,7 @@
 //   - A Fault never causes a removal.
 //   - A member is replaced only if a live member holds the signing key.
 //   - A permanent learner is never promoted or removed automatically.
-//   - The feature level rises above 3 only on confirmation, or if no older binary has ever been a
-//     member.
+//   - The feature level rises above identity.Floor only on confirmation, or in a new ledger.
 //
 // The package performs no I/O, reads no clock and starts no goroutines.
 package membership

@@ -15,7 +15,6 @@ func TestForwardedChecks(t *testing.T) {
 	c := nodetest.NewCluster(t, 3, nil)
 	c.MustWrite(c.Leader(), "first", "value")
 	n := c.Follower()
-	c.Until("the level rises", func() bool { return n.Status().Level >= ledger.LevelExtended })
 	c.AwaitEqualLedgers()
 	size, deadline := n.Ledger().NextSeq(), c.Now.Add(10*time.Second)
 	first, second := n.Driver().Begin(node.CheckedPut("b", size), deadline), n.Driver().Begin(node.CheckedPut("c", size), deadline)

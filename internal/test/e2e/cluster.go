@@ -31,6 +31,7 @@ type ClusterOptions struct {
 	Linked bool     // proxy every Raft port, so that links can fail
 	Env    []string // SCRIBE_ variables of every node
 	Args   []string
+	BinDir string // the initial Peer.BinDir
 }
 
 // A Peer is one node of a cluster: its fixed configuration and its current process.
@@ -86,7 +87,7 @@ func (c *Cluster) AddPeer() *Peer {
 	c.T.Helper()
 	id := uint64(len(c.Nodes) + 1)
 	ports := FreePorts(c.T, 2)
-	p := &Peer{C: c, ID: id, Raft: ports[1], LogFile: fmt.Sprintf("node-%d.log", id)}
+	p := &Peer{C: c, ID: id, Raft: ports[1], BinDir: c.Opts.BinDir, LogFile: fmt.Sprintf("node-%d.log", id)}
 	p.Process = &Process{T: c.T, Dir: filepath.Join(c.Dir, fmt.Sprintf("node-%d", id)), Addr: ports[0], Log: &Output{}, Member: true}
 	p.Args = append([]string{"--node-id", fmt.Sprint(id), "--listen", ports[0], "--raft-listen", ports[1]}, c.Opts.Args...)
 	if c.Links != nil {

@@ -26,7 +26,14 @@ type Site struct {
 // every member.
 func FormMultiRegion(t testing.TB, env []string, sites ...Site) *MultiRegion {
 	t.Helper()
-	w := &MultiRegion{Cluster: NewCluster(t, ClusterOptions{Nodes: sites[0].Nodes, Linked: true, Env: env}), Regions: map[string][]*Peer{}}
+	return FormMultiRegionWith(t, ClusterOptions{Env: env}, sites...)
+}
+
+// FormMultiRegionWith is like FormMultiRegion. It sets the options Nodes and Linked itself.
+func FormMultiRegionWith(t testing.TB, o ClusterOptions, sites ...Site) *MultiRegion {
+	t.Helper()
+	o.Nodes, o.Linked = sites[0].Nodes, true
+	w := &MultiRegion{Cluster: NewCluster(t, o), Regions: map[string][]*Peer{}}
 	for _, p := range w.Nodes {
 		w.assignRegion(p, sites[0].Name)
 	}

@@ -133,14 +133,16 @@ func TestDrillUpgrade(t *testing.T) {
 		for _, p := range nodes {
 			p.Stop()
 			p.BinDir = ""
+		}
+		for _, p := range nodes {
 			p.Start()
-			c.AwaitReady(c.Nodes...)
 		}
 	}
-	upgrade(c.Nodes[:2]...)
-	d.respond("ScribeUpgradeUnfinished", c.Nodes[0], "new version on node 3", func() {
-		upgrade(c.Nodes[2])
-		d.monitor.await("all nodes report the unconfirmed upgrade", func() bool { return len(d.monitor.query("scribe_upgrade_unconfirmed == 1")) == 3 })
+	// The older release is below the floor, so one upgraded member waits for the others.
+	upgrade(c.Nodes[0])
+	d.respond("ScribeUpgradeUnfinished", c.Nodes[0], `new version on node`, func() {
+		upgrade(c.Nodes...)
+		c.AwaitReady(c.Nodes...)
 	})
 }
 

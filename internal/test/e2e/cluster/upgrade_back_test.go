@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/url"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -14,16 +13,15 @@ import (
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
 )
 
-// TestUpgradeAndBack upgrades a cluster from the release in -older, downgrades it, upgrades it
-// again and confirms, all under load. A fourth member joins with the current binary and is
+// TestUpgradeAndBack upgrades a cluster from the release in -older, downgrades it and upgrades it
+// again, all under load. A fourth member joins with the current binary and is
 // downgraded with the others. `make upgrade` runs it.
 func TestUpgradeAndBack(t *testing.T) {
 	const writers, perSecond, longest = 100, 2000, 1500 * time.Millisecond
 	if *e2e.Older == "" {
 		t.Fatal("set -older to the directory with the previous release's binaries")
 	}
-	// Each version reads the other's segments and manifests, which must not mention regions until
-	// the upgrade is confirmed.
+	// Each version reads the other's segments and manifests.
 	c := e2e.NewCluster(t, e2e.ClusterOptions{Env: []string{"SCRIBE_STORAGE_SEAL_BYTES=1MiB", "SCRIBE_HTTP_DRAIN_TIME=200ms"}})
 	const region = "SCRIBE_NODE_REGION=north"
 	for _, p := range c.Nodes {
@@ -57,18 +55,11 @@ func TestUpgradeAndBack(t *testing.T) {
 	leader := c.Leader()
 	for _, p := range c.Except(leader) {
 		restart(p, "", region)
-		for _, asked := range []*e2e.Peer{p, leader} {
-			if why := asked.CLI(1, "upgrade", "confirm"); !strings.Contains(why, "older version") {
-				t.Errorf("node %d rejected the confirmation with: %s", asked.ID, why)
-			}
-		}
 	}
-	awaitOutput(leader, fmt.Sprintf("start the new version on node %d.", leader.ID), "upgrade")
 	restart(leader, "", region)
 	c.AddJoiner(first).Start(region)
 	c.AwaitMembers(c.Nodes, c.Nodes...)
 	f.SetTargets(c.Nodes...)
-	awaitOutput(first, "Next: scribe upgrade confirm", "status")
 	first.Seal()
 
 	leader = c.Leader()
@@ -77,10 +68,6 @@ func TestUpgradeAndBack(t *testing.T) {
 	}
 	for _, p := range c.Nodes {
 		restart(p, "", region)
-	}
-	awaitOutput(first, "Next: scribe upgrade confirm", "upgrade")
-	if first.MetricOr0("scribe_upgrade_unconfirmed") != 1 {
-		t.Error("no metric reports the unconfirmed upgrade")
 	}
 	c.Except(c.Leader())[0].CLI(0, "upgrade", "confirm")
 	awaitOutput(first, "nothing to confirm", "upgrade")
@@ -97,17 +84,6 @@ func TestUpgradeAndBack(t *testing.T) {
 		t.Errorf("want reads, %d writes a second, and no pause over %v", perSecond, longest)
 	}
 	f.Verify(t, c.ReplayAll(c.Nodes...))
-
-	for _, p := range c.Nodes {
-		p.Stop()
-		p.BinDir = *e2e.Older
-		p.Start()
-		code := p.Wait()
-		if printed := strings.TrimSpace(p.Log.String()); code == 0 || strings.Contains(printed, "\n") || !strings.Contains(printed, "or a newer one") {
-			t.Errorf("the older binary exited with status %d on node %d:\n%s", code, p.ID, printed)
-		}
-	}
-	t.Log(first.Log.String())
 }
 
 // checkReads reads from each node in turn until the traffic ends, and counts the responses. Each

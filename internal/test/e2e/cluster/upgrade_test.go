@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
 )
 
@@ -33,8 +34,8 @@ func TestRollingUpgrade(t *testing.T) {
 			if err := p.GetJSON("/cluster/status", &st); err != nil {
 				return err.Error()
 			}
-			if st.Level == 0 {
-				return "the feature level is still 0"
+			if st.Level < identity.Floor {
+				return "the feature level is below the floor"
 			}
 			for _, m := range st.Members {
 				if m.Level == nil || *m.Level < st.Level {

@@ -136,10 +136,7 @@ func (old *oldLedger) startMembers() (nodes []*e2e.Process) {
 	} else {
 		old.ReservePorts(old.t)
 		for id := 1; id <= old.Members; id++ {
-			node := old.launch(fmt.Sprint("node-", id), "--node-id", strconv.Itoa(id),
-				"--raft-listen", old.RaftAddr(id), "--initial-cluster", old.InitialCluster())
-			node.Member = true
-			nodes = append(nodes, node)
+			nodes = append(nodes, old.launchMember(id))
 		}
 	}
 	for _, node := range nodes {

@@ -97,6 +97,12 @@ func (c *cluster) restart() {
 	for _, m := range c.members {
 		m.Stop()
 		c.start(m)
+		c.awaitReady(m)
+	}
+}
+
+func (c *cluster) awaitReady(members ...*member) {
+	for _, m := range members {
 		testkit.Eventually(c.t, patience, func() string {
 			if _, err := c.get(m, "/readyz"); err != nil {
 				return err.Error()

@@ -23,7 +23,7 @@ const (
 var tightDisks = [3]int{160, 166, 172}
 
 // TestUpgradeClearsStuckCompactions upgrades a cluster in which release 0.6.0 has planned four
-// compactions that fit on no disk. The only command is the confirmation of the upgrade.
+// compactions that fit on no disk. It needs no command.
 func TestUpgradeClearsStuckCompactions(t *testing.T) {
 	if *e2e.Older == "" {
 		t.Fatal("set -older to the directory with the binaries of release 0.6.0")
@@ -39,28 +39,19 @@ func TestUpgradeClearsStuckCompactions(t *testing.T) {
 		t.Fatalf("the release has already uploaded the newest input: %+v", newestInput)
 	}
 
-	// Before the confirmation, the compactions must stay, but block no upload, eviction or write.
-	c.binDir = programs()
-	c.env = nil
-	c.restart()
-	monitor := newMonitor(c)
-	shop.startWriting(tightDisks[2])
-	monitor.sampleUntil(shop.isIdle)
-	monitor.logMembers()
-	c.awaitEach(func(m *member) string {
-		for _, input := range c.listSegments(m)[:inputCount] {
-			if input.Tier != "cold" {
-				return fmt.Sprintf("an input is not evicted: %+v", input)
-			}
-		}
-		return ""
-	})
-	c.awaitMetric(stuckCompactions, maxPending)
-	c.awaitCondition("compaction_stuck")
-	monitor.wantAlwaysZero(abandonedCompactions)
 	segmentsBefore := c.sumMetric(segmentCount)
 
-	c.scribe("admin", "upgrade", "confirm")
+	// That release is below the floor, so all members stop first.
+	for _, m := range c.members {
+		m.Stop()
+	}
+	c.binDir = programs()
+	c.env = nil
+	for _, m := range c.members {
+		c.start(m)
+	}
+	c.awaitReady(c.members...)
+	monitor := newMonitor(c)
 	shop.startWriting(tightDisks[2])
 	monitor.sampleUntil(shop.isIdle)
 	c.awaitCompactions()
@@ -70,7 +61,7 @@ func TestUpgradeClearsStuckCompactions(t *testing.T) {
 	}
 	testkit.Eventually(t, patience, func() string {
 		if segments := c.sumMetric(segmentCount); segments >= segmentsBefore {
-			return fmt.Sprintf("the members have %v segments, and had %v before the confirmation", segments, segmentsBefore)
+			return fmt.Sprintf("the members have %v segments, and had %v before the upgrade", segments, segmentsBefore)
 		}
 		return ""
 	})
