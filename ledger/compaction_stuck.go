@@ -111,9 +111,8 @@ func (l *Ledger) LacksFileToUpload() bool {
 	})
 }
 
-// DueAbandonments returns the commands that abandon the stuck compactions that are pending. They
-// need command.LevelAbandonment. The compactions of RestoreCommands are never stuck, because their
-// outputs exist already.
+// DueAbandonments returns the commands that abandon the stuck compactions that are pending. The
+// compactions of RestoreCommands are never stuck, because their outputs exist already.
 func (l *Ledger) DueAbandonments() (out []MaintenanceCommand) {
 	for _, stuck := range l.StuckCompactions() {
 		if !l.partition.Load().isCompactionPending(stuck.Range) {

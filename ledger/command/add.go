@@ -11,9 +11,6 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// LevelAdd is the feature level that an Add requires.
-const LevelAdd = 6
-
 // LevelZeroBalance is the feature level that Op.OnlyZeroBalance requires.
 const LevelZeroBalance = 8
 
@@ -42,7 +39,7 @@ type Int = integer.Int
 type Add struct {
 	Amount, Min, Max integer.Int
 	HasMin, HasMax   bool
-	// OnlyBalance makes an ordinary value count as no integer. It requires LevelPayments.
+	// OnlyBalance makes an ordinary value count as no integer.
 	OnlyBalance bool
 }
 

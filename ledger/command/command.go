@@ -22,21 +22,19 @@ const (
 	KindCheck  Kind = 4
 	KindMerge  Kind = 5
 	KindTiered Kind = 6
-	// KindReserved is an internal write under the reserved prefix. It requires feature level 2.
+	// KindReserved is an internal write under the reserved prefix.
 	KindReserved Kind = 7
-	// KindSigned is a signed checkpoint, and KindSigners is a change of signing keys. Both require
-	// feature level 3.
+	// KindSigned is a signed checkpoint, and KindSigners is a change of signing keys.
 	KindSigned  Kind = 8
 	KindSigners Kind = 9
-	// KindTree records an in-memory tree of unsealed entries. It requires feature level 5.
+	// KindTree records an in-memory tree of unsealed entries.
 	KindTree Kind = 10
-	// KindReconciled is a write with claims. It requires feature level 5.
+	// KindReconciled is a write with claims.
 	KindReconciled Kind = 11
-	// KindExtended is a write with checks, a retention or the batch mark, and optionally claims. It
-	// requires feature level 5.
+	// KindExtended is a write with checks, a retention or the batch mark, and optionally claims.
 	KindExtended Kind = 12
 	// KindIndexed wraps a write of any kind with its index rows. A decoded Command has the kind of
-	// the wrapped write. KindIndexed and the following kinds require feature level 5.
+	// the wrapped write.
 	KindIndexed   Kind = 13
 	KindAddIndex  Kind = 14
 	KindDropIndex Kind = 15
@@ -47,27 +45,21 @@ const (
 	KindEncrypted Kind = 17
 	// KindErasure records the key store or the status of a subject.
 	KindErasure Kind = 18
-	// KindLoss records the loss of subject keys. It requires feature level 6.
+	// KindLoss records the loss of subject keys.
 	KindLoss Kind = 19
-	// KindGuarded is a KindEncrypted with a Guard, whose erasure revision may be 0. It requires
-	// feature level 6.
+	// KindGuarded is a KindEncrypted with a Guard, whose erasure revision may be 0.
 	KindGuarded Kind = 20
-	// KindSupplement adds an index with a supplement, or begins the rebuild of an index. Like the
-	// next kind, it requires feature level 6.
+	// KindSupplement adds an index with a supplement, or begins the rebuild of an index.
 	KindSupplement Kind = 24
 	// KindRebuild is a KindBackfill for the supplement of an index that is ready.
 	KindRebuild Kind = 25
-	// KindAudit is an auditor's confirmation. It requires feature level 7.
+	// KindAudit is an auditor's confirmation.
 	KindAudit Kind = 26
-	// KindChecklist changes the steps that remain after a restore or a recovery. It requires feature
-	// level 8.
+	// KindChecklist changes the steps that remain after a restore or a recovery.
 	KindChecklist Kind = 27
-	// KindAbandon cancels a pending compaction. It requires feature level 9.
+	// KindAbandon cancels a pending compaction.
 	KindAbandon Kind = 28
 )
-
-// LevelAbandonment is the feature level that adds KindAbandon.
-const LevelAbandonment = 9
 
 // A Command is a decoded command. Kind determines which fields other than Time are set. Slices
 // alias the encoded command.

@@ -8,12 +8,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 )
 
-// LevelErasure is the feature level that subjects require.
-const LevelErasure = 5
-
-// LevelLoss is the feature level that recording a loss of subject keys requires.
-const LevelLoss = 6
-
 // encryptedBytes is the size of the fields that precede the write in a KindEncrypted.
 const encryptedBytes = 8 + 1 + 1
 

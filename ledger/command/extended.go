@@ -10,9 +10,6 @@ import (
 // LevelExtended is the feature level that checks, retention and the batch mark require.
 const LevelExtended = 5
 
-// LevelPayments is the feature level that Write.CountsRejections and Write.CommitsAdds require.
-const LevelPayments = 7
-
 // The flags of an extended write. Each flag except flagBatch and flagRerun indicates that a field follows.
 const (
 	flagBatch byte = 1 << iota

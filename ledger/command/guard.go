@@ -6,9 +6,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/wire"
 )
 
-// LevelGuard is the feature level that a Guard requires.
-const LevelGuard = 6
-
 // guardBytes is the size of a Guard in a KindGuarded.
 const guardBytes = 8 + 1
 

@@ -11,9 +11,6 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// LevelIndexes is the feature level that indexes require.
-const LevelIndexes = 5
-
 // LevelSupplements is the feature level that the supplements of indexes require.
 const LevelSupplements = 6
 

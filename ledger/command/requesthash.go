@@ -6,10 +6,6 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-// LevelCanonicalHash is the feature level from which a write stores RequestHashes.Canonical. An
-// older member would take a retry of such a write for another request.
-const LevelCanonicalHash = 8
-
 // RequestHashes holds the two hashes that can identify a client's request. The ledger stores one of
 // them, and a retry is recognized by either.
 type RequestHashes struct {

@@ -39,7 +39,6 @@ type Write struct {
 	RequestHash    merkle.Hash // identifies the request that used IdempotencyKey
 	Claims         []*Claim    // the idempotency keys of individual ops
 
-	// The next three fields require LevelExtended; see AtLevel.
 	Checks []Check // evaluated before the conditions of Ops
 	// Retention is how long the ledger remembers IdempotencyKey and the keys of Claims. If it is
 	// zero, only the idempotency window remembers them. Retention is not encoded if the write has
@@ -48,8 +47,7 @@ type Write struct {
 	IsBatch   bool // the ledger records that the entries belong to one batch
 
 	// CountsRejections makes a rejection by a condition or an add final: the ledger counts it for
-	// the Retention, and cancels the write unless that count equals Rejections. It requires
-	// LevelPayments; see AtLevel.
+	// the Retention, and cancels the write unless that count equals Rejections.
 	CountsRejections bool
 	Rejections       uint64
 	// IsRerun indicates that the caller does not report a conflict, but runs its transaction again.
@@ -62,7 +60,7 @@ type Write struct {
 	// Follows makes a write that depends on subjects stale if the previous such write in the log was
 	// stale.
 	Follows bool
-	Guard   Guard // the node sets it; requires LevelGuard
+	Guard   Guard // the node sets it
 
 	// The remaining fields instruct the node that receives the write, and are not encoded.
 
@@ -77,8 +75,7 @@ type Write struct {
 	ReadSize uint64
 	// IgnoresErasures indicates that the conditions do not stand for reads of plaintext.
 	IgnoresErasures bool
-	// CommitsAdds makes the record of each add commit to its request. The node clears it below
-	// LevelPayments.
+	// CommitsAdds makes the record of each add commit to its request.
 	CommitsAdds bool
 	// IsProven indicates that the caller will wait for a signed checkpoint that covers the write, so the
 	// leader can delay the write until that checkpoint can begin. It is not stored.
@@ -103,7 +100,7 @@ type Resend struct {
 func (w *Write) DependsOnSubjects() bool { return w.ErasureRevision != 0 || w.Guard.IsSet() }
 
 // OwnedKey scopes an idempotency key to a principal, so that the keys of different principals never
-// collide. It requires feature level 2.
+// collide.
 func OwnedKey(principal, key string) string { return principal + "\x00" + key }
 
 // SentKey returns the idempotency key as the client sent it.
@@ -128,7 +125,7 @@ type Op struct {
 	// NoSubject stores a put unencrypted, even if its key has a subject. It is not encoded.
 	NoSubject bool
 	// OnlyZeroBalance rejects a delete unless the key holds a balance of 0 after the earlier ops of
-	// the write. It requires LevelZeroBalance.
+	// the write.
 	OnlyZeroBalance bool
 	Key             []byte
 	ContentType     string

@@ -8,7 +8,7 @@ type JoinRequest struct {
 	Instance uint64
 	RaftAddr string
 	HTTPAddr string
-	Region   string // optional; recorded if the feature level supports regions
+	Region   string // optional
 	Learner  bool   // stay a learner instead of becoming a voter after catching up
 }
 

@@ -119,7 +119,7 @@ func otherUseError(store objstore.Store, kind ownership.Kind, cluster string) er
 }
 
 // rejectUnrecordedUse returns an error if a store without an owner record is a cold tier or a key store.
-// Those get their record after the cluster's first start, and only from identity.LevelStores on.
+// Those get their record after the cluster's first start, and only from feature level 6 on.
 func (c *claim) rejectUnrecordedUse(ctx context.Context, from *sourceInfo) error {
 	if c.was.Cluster != "" {
 		return nil

@@ -17,7 +17,7 @@ const (
 	NoLeader      Code = "no_leader"      // knows of no leader
 	Rejected      Code = "rejected"       // removed, or not accepted with this data directory
 	RestoreNeeded Code = "restore_needed" // new, but its object store holds a ledger
-	Outdated      Code = "outdated"       // too old for the cluster's feature level
+	Outdated      Code = "outdated"       // too old for the cluster's feature level, or the cluster is too old for it
 	OtherLedger   Code = "other_ledger"   // another ledger lists this node as a member
 	NameConflict  Code = "name_conflict"  // another cluster has the same cluster.name
 )
@@ -73,7 +73,7 @@ const (
 const (
 	MasterKeyUnavailable Code = "master_key_unavailable"  // the key service has not delivered it
 	SigningKeyLocked     Code = "signing_key_locked"      // a signing key is needed, but cannot be unwrapped
-	SigningKeyNotWrapped Code = "signing_key_not_wrapped" // signing.wrap_key waits for feature level 8
+	SigningKeyNotWrapped Code = "signing_key_not_wrapped" // signing.wrap_key has not taken effect yet
 )
 
 // Conditions of signing, TLS and auditing.

@@ -8,8 +8,7 @@ import (
 const (
 	// pollInterval is the time between queries to a responsive member.
 	pollInterval = time.Second
-	// An unresponsive member is queried with a backoff from minPause to maxPause, because it may
-	// run an older binary that logs every query.
+	// An unresponsive member is queried with a backoff from minPause to maxPause.
 	minPause = 200 * time.Millisecond
 	maxPause = 10 * time.Minute
 	// maxRoundTrip is the longest round trip for which a response is used.

@@ -186,7 +186,7 @@ func (m memberRoots) majorityRoot(members raft.Membership, segment string) (merk
 }
 
 // collectRoots queries the voters until there is a majority for each of the filters' segments, or all
-// have responded or timed out. A member of an older version reports no roots.
+// have responded or timed out.
 func (r *filterRecorder) collectRoots(ctx context.Context, filters []stateproof.FilterRecord) memberRoots {
 	ctx, cancel := context.WithTimeout(ctx, filterWait)
 	defer cancel()

@@ -129,8 +129,7 @@ const (
 	codeReserved     outcomeCode = 8
 	codeKeysChanged  outcomeCode = 9
 	codeSignersNewer outcomeCode = 10
-	// These outcomes need feature level 5. Only a command with checks, or one that depends on the
-	// indexes or on erasures, has them.
+	// Only a command with checks, or one that depends on the indexes or on erasures, has these outcomes.
 	codeCheckFailed  outcomeCode = 11
 	codeStaleLookups outcomeCode = 12
 	codeAddRejected  outcomeCode = 13 // only for a command with an add
@@ -139,10 +138,7 @@ const (
 	codeCancelled outcomeCode = 15
 )
 
-// sentinelOutcomes lists the errors that a response encodes with a code alone. codeMismatch can
-// occur in any cluster. The other codes occur only when every member supports them:
-// codeSignersNewer from feature level 3, codeStaleLookups from level 5, codeCancelled from level 7, and
-// the rest in a protected ledger.
+// sentinelOutcomes lists the errors that a response encodes with a code alone.
 var sentinelOutcomes = map[outcomeCode]error{
 	codeMismatch:    ledger.ErrIdempotencyMismatch,
 	codeAnonymous:   ledger.ErrAnonymous,

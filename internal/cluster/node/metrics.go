@@ -80,8 +80,7 @@ func (n *Node) registerMetrics() {
 		m.set.Add(c)
 	}
 	gauge("scribe_signing_key_holders",
-		"Running voters that hold the newest signing key. 0 if unknown, as it is without a leader"+
-			" or while a member runs an older version.", func() float64 {
+		"Running voters that hold the newest signing key. 0 if unknown, as it is without a leader.", func() float64 {
 			return float64(n.keyHolders.status().Voters)
 		})
 	gauge("scribe_node_queued_writes", "Writes queued for the Raft loop.", func() float64 {

@@ -26,8 +26,7 @@ const (
 	sampleBytes = 1 << 20
 )
 
-// A diskSpeed describes how long a member's log waits for its disk. Members below level 9 report none,
-// which gives the zero value. Encoding:
+// A diskSpeed describes how long a member's log waits for its disk. Encoding:
 //
 //	is stalled u8 · is suspect u8 · typical sync in µs u32 · peak in ms u32
 //

@@ -171,8 +171,8 @@ func signingFields(c *Signing) []field {
 			help: "node IDs of the only members that may generate or receive the signing key; use the " +
 				"same list on every member; if empty, every voter gets a generated key"},
 		{key: "signing.wrap_key", to: boolValue{&c.WrapKey},
-			help: "store the signing keys in the data directory wrapped with the master key, from feature " +
-				"level 8; use the same value on every member"},
+			help: "store the signing keys in the data directory wrapped with the master key; " +
+				"use the same value on every member"},
 		{key: "signing.origin", flag: "signing-origin", to: originValue{&c.Origin},
 			help: "permanent name of a new ledger in its checkpoints; defaults to the origin in key_file, " +
 				"then to scribe/ followed by the ledger ID"},
