@@ -150,20 +150,6 @@ func TestJoin(t *testing.T) {
 	}
 }
 
-// An older member rejects a join with an instance ID and accepts one without.
-func TestJoinOlderMember(t *testing.T) {
-	s := &joinScript{t: t, responses: []string{"400", "200"}}
-	server := httptest.NewServer(s)
-	defer server.Close()
-	j := &joiner{endpoint: server.URL, logger: slog.New(slog.DiscardHandler), instance: 0xab, member: client.NewMember{NodeID: 4}}
-	if _, err := j.joinCluster(context.Background()); err != nil {
-		t.Fatal(err)
-	}
-	if len(s.bodies) != 2 || !strings.Contains(s.bodies[0], "instance") || strings.Contains(s.bodies[1], "instance") {
-		t.Errorf("sent %q", s.bodies)
-	}
-}
-
 // An unreachable member is retried until a signal arrives.
 func TestJoinRetriesUntilStopped(t *testing.T) {
 	ctx, cancel := context.WithCancelCause(context.Background())

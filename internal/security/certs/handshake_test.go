@@ -146,12 +146,8 @@ func TestMemberAuthentication(t *testing.T) {
 	full := i.files("full") // with the client usage that older binaries require
 	full.CA = common.CA
 	const needs = "proves no secret of the ledger (cluster.secret_file)"
-	type node interface {
-		Dial(context.Context, string) (net.Conn, error)
-		Secure(context.Context, net.Conn) (net.Conn, error)
-	}
 	for name, tc := range map[string]struct {
-		accepts, dials node
+		accepts, dials *Members
 		wantErr        string // expected on both sides; empty if accepted
 	}{
 		"a common name":                  {member(1, common, one, "ledger.test"), member(2, common, one, "ledger.test"), ""},
@@ -169,8 +165,6 @@ func TestMemberAuthentication(t *testing.T) {
 		"a common name, and named":       {member(1, common, one, "ledger.test"), member(2, names("2"), one, "ledger.test"), ""},
 		"named, without the secret":      {member(1, common, one, "ledger.test"), member(2, names("2"), "", "ledger.test"), "the node that dials " + needs},
 		"named, dialled by a common one": {member(1, names("1"), "", "ledger.test"), member(2, common, one, "ledger.test"), "the node that was dialled " + needs},
-		"an older program dials":         {member(1, names("1"), one, ""), oldMembers{member(2, full, "", "")}, ""},
-		"an older program is dialled":    {oldMembers{member(2, full, "", "")}, member(2, full, one, ""), ""},
 	} {
 		dialled, accepted := runHandshake(t, tc.dials.Dial, tc.accepts.Secure)
 		for side, err := range map[string]error{"who dials": dialled, "who is dialled": accepted} {
@@ -187,9 +181,14 @@ func TestMemberAuthentication(t *testing.T) {
 	if err, _ := runHandshake(t, member(2, names("2"), one, "").Dial, indifferent); err == nil || !strings.Contains(err.Error(), "did not request a client certificate") {
 		t.Errorf("a server that asks for no certificate: %v", err)
 	}
-	// An older binary cannot prove a secret, regardless of its certificate.
-	if _, err := runHandshake(t, oldMembers{member(2, full, "", "")}.Dial, member(1, local, one, "").Secure); err == nil || !strings.Contains(err.Error(), needs) {
-		t.Errorf("older binary dialing a node whose certificate names no member: %v", err)
+	// A binary without auth frames is rejected, although its certificate names a member.
+	older, current := oldMembers{member(2, full, "", "")}, member(2, full, one, "")
+	_, accepted := runHandshake(t, older.Dial, current.Secure)
+	dialled, _ := runHandshake(t, current.Dial, older.Secure)
+	for _, err := range []error{accepted, dialled} {
+		if err == nil || !strings.Contains(err.Error(), noProtocolReason) {
+			t.Errorf("with an older binary: %v", err)
+		}
 	}
 }
 
