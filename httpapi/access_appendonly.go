@@ -63,10 +63,6 @@ func (az *authorization) restrictOp(op *ledger.WriteOp, index int) error {
 		op.Add.OnlyBalance = true
 		return nil
 	case az.isBalanceOp(op):
-		if featureLevel(az.backend) < command.LevelZeroBalance {
-			return notAppended(index, fmt.Sprintf(
-				"cannot delete a balance of 0 before feature level %d; see scribe upgrade", command.LevelZeroBalance))
-		}
 		op.OnlyZeroBalance = true
 		return nil
 	case !op.IsPut():

@@ -55,13 +55,13 @@ func (h keysHandler) listKeys(c *call) error {
 	if err != nil {
 		return err
 	}
-	out, hasExtracts := make([]accessKeyJSON, 0, len(keys.Keys())), featureLevel(h.backend) >= access.LevelTenants
+	out := make([]accessKeyJSON, 0, len(keys.Keys()))
 	for _, k := range keys.Keys() {
 		if !c.auth.canManageKey(keys, &k) {
 			continue
 		}
 		listed := accessKeyOf(&k)
-		listed.NeedsRotation = hasExtracts && len(k.Prefixes) > 0 && !k.Extracts && !k.NeighborProofs
+		listed.NeedsRotation = len(k.Prefixes) > 0 && !k.Extracts && !k.NeighborProofs
 		out = append(out, listed)
 	}
 	return c.resp.encodeJSON(http.StatusOK, struct {
@@ -79,33 +79,7 @@ func (h keysHandler) addKey(c *call) error {
 	k := req.key
 	k.SetTenantDefaults()
 	c.auth.subject = k.Name
-	// An older member would drop the option when it rotates the access key.
-	if k.NeighborProofs {
-		if err := c.requireLevel(h.backend, access.LevelNeighborProofs, "neighbor_proofs"); err != nil {
-			return err
-		}
-	}
-	// An older member would reject the access key, and omit it from its list.
-	if err := c.requireLevel(h.backend, k.Role.Level(), "the role "+string(k.Role)); err != nil {
-		return err
-	}
-	// An older member would reject the access key, and could confuse inherited subjects of one name.
-	if k.NeedsTenantSupport() {
-		if err := c.requireLevel(h.backend, access.LevelTenants, "tenant or append_only"); err != nil {
-			return err
-		}
-	}
-	if k.AllowAdds {
-		if err := c.requireLevel(h.backend, access.LevelAllowAdds, "allow_adds"); err != nil {
-			return err
-		}
-	}
-	if k.OpenTenants {
-		if err := c.requireLevel(h.backend, access.LevelOpenTenants, "open_tenants"); err != nil {
-			return err
-		}
-	}
-	k.Extracts = len(k.Prefixes) > 0 && featureLevel(h.backend) >= access.LevelTenants
+	k.Extracts = len(k.Prefixes) > 0
 	secret, hash, err := req.resolveSecret()
 	if err != nil {
 		return err
@@ -148,8 +122,6 @@ func (h keysHandler) rotateKey(c *call) error {
 		return err
 	}
 	until := c.auth.clusterTime().Add(req.overlap).UTC().Truncate(time.Second)
-	known := c.auth.keys.Key(name) // nil if this node lags
-	hasExtracts := (known == nil || len(known.Prefixes) > 0) && featureLevel(h.backend) >= access.LevelTenants
 	var k access.Key
 	err = h.changeKeys(c, func(keys *access.Table) (access.Change, error) {
 		held := keys.Key(name)
@@ -160,10 +132,7 @@ func (h keysHandler) rotateKey(c *call) error {
 		if hasCurrentSecret(held, hash) {
 			return access.Change{}, errAlreadyApplied
 		}
-		if hasExtracts {
-			return keys.RotateWithExtracts(name, hash, until, c.auth.clusterTime())
-		}
-		return keys.Rotate(name, hash, until, c.auth.clusterTime())
+		return keys.RotateWithExtracts(name, hash, until, c.auth.clusterTime())
 	})
 	if err != nil {
 		return err
@@ -177,18 +146,14 @@ func (h keysHandler) revokeKey(c *call) error {
 	if err != nil {
 		return err
 	}
-	hasRecords := c.requireLevel(h.backend, access.LevelTenantRecords, "") == nil
 	err = h.changeKeys(c, func(keys *access.Table) (access.Change, error) {
 		if held, ok := keys.Named(name); ok {
 			name = held
 		}
-		switch {
-		case !c.auth.canManageKey(keys, keys.Key(name)):
+		if !c.auth.canManageKey(keys, keys.Key(name)) {
 			return access.Change{}, access.ErrNoKey
-		case hasRecords:
-			return keys.RevokeAndRecord(name)
 		}
-		return keys.Revoke(name)
+		return keys.RevokeAndRecord(name)
 	})
 	if err != nil {
 		return err

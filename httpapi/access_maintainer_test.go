@@ -1,13 +1,8 @@
 package httpapi
 
-import (
-	"testing"
+import "testing"
 
-	"github.com/scribe-ledger/scribe/internal/security/access"
-)
-
-// TestMaintainerRole checks that the role needs its feature level, and that it can neither add a
-// member nor change a member's address.
+// TestMaintainerRole checks that the role can neither add a member nor change a member's address.
 func TestMaintainerRole(t *testing.T) {
 	m := newModel()
 	ring := protectModel(t, m)
@@ -16,9 +11,6 @@ func TestMaintainerRole(t *testing.T) {
 		return doRequest(api, "POST "+keysPath, body, bearer(ring["admin"]), jsonType)
 	}
 	const body = `{"name":"oncall","role":"maintainer"}`
-	m.status.Level = access.LevelMaintainer - 1
-	add(body).wantProblem(t, 400, codeBadRequest)
-	m.status.Level = access.LevelMaintainer
 	add(`{"name":"oncall","role":"maintainer","prefixes":["a"]}`).wantProblem(t, 400, codeBadRequest)
 	key := bearer(add(body).wantStatus(t, 201).decodeJSON(t)["key"].(string))
 
@@ -29,18 +21,4 @@ func TestMaintainerRole(t *testing.T) {
 	} {
 		doRequest(api, "POST /cluster/join", join, key, jsonType).wantProblem(t, 403, codeForbidden)
 	}
-}
-
-func TestAllowAddsRequiresItsLevel(t *testing.T) {
-	m := newModel()
-	ring := protectModel(t, m)
-	api := New(Options{Backend: Always(m)})
-	add := func() reply {
-		return doRequest(api, "POST "+keysPath, `{"name":"app","role":"writer","append_only":true,"allow_adds":true}`,
-			bearer(ring["admin"]), jsonType)
-	}
-	m.status.Level = access.LevelAllowAdds - 1
-	add().wantProblem(t, 400, codeBadRequest)
-	m.status.Level = access.LevelAllowAdds
-	add().wantStatus(t, 201)
 }

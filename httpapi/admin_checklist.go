@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/base/checklist"
-	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
@@ -31,12 +30,6 @@ func (h adminHandler) markChecklist(c *call) error {
 	if !ok {
 		return &nodeapi.Unavailable{Reason: nodeapi.ReadOnly,
 			Detail: "this server reads from an archive and keeps no steps; ask a member of the cluster"}
-	}
-	// A ledger of any level can withhold values, so the node decides about the mark that ends that.
-	if mark != checklist.ErasuresDone {
-		if err := c.requireLevel(h.backend, command.LevelChecklist, "recording the steps after a restore or a recovery"); err != nil {
-			return err
-		}
 	}
 	if err := node.MarkChecklist(c.req.deadlineContext(), mark); err != nil {
 		return err

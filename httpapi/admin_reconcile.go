@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -52,7 +51,7 @@ func (h kvHandler) listKeyedWrites(c *call) error {
 			}
 		}
 		out.From, out.Writes = complete, manifest.EncodeKeyedWrites(writes)
-		out.Claims = featureLevel(h.backend) >= command.LevelClaims
+		out.Claims = true
 	}
 	return c.resp.encodeJSON(http.StatusOK, out)
 }
@@ -84,6 +83,10 @@ func (h kvHandler) writeReconciled(c *call) error {
 	if err != nil {
 		return err
 	}
+	if !c.req.wantsCommitments() {
+		// Such a program takes a balance with a commitment for an ordinary value, and would undo payments.
+		return badRequest("this version of scribe reconcile does not recognize balances with commitments; upgrade scribe")
+	}
 	limits := h.opt.requestLimits()
 	limits.AllowsCommitments = true
 	body, err := c.body.readAll(2*max(limits.Bytes, limits.Value)+reconcileSlack, limits.BatchTooLarge)
@@ -101,12 +104,6 @@ func (h kvHandler) writeReconciled(c *call) error {
 	if err := h.admitChecks(c, &batch); err != nil {
 		return err
 	}
-	if err := c.requireLevel(h.backend, command.LevelClaims, "this route"); err != nil {
-		return err
-	}
-	if err := h.protectBalances(c, cmd); err != nil {
-		return err
-	}
 	if err := protectTransfers(cmd); err != nil {
 		return err
 	}
@@ -119,27 +116,6 @@ func (h kvHandler) writeReconciled(c *call) error {
 		FirstSeq uint64 `json:"first_seq"`
 		Count    uint64 `json:"count"`
 	}{rc.FirstSeq, rc.Count})
-}
-
-// protectBalances rejects an older program's request if it writes or replaces a balance with a
-// commitment. That program takes such a balance for an ordinary value, and would undo payments.
-func (h kvHandler) protectBalances(c *call, cmd *ledger.Command) error {
-	if c.req.wantsCommitments() {
-		return nil
-	}
-	if err := c.read.awaitConsistency(&query{}); err != nil {
-		return err
-	}
-	for _, op := range cmd.Ops {
-		newest, err := h.backend.Peek(op.Key, ledger.Selector{})
-		if err != nil && !errors.As(err, new(*ledger.NotFoundError)) {
-			return err
-		}
-		if integer.IsCommitted(op.ContentType) || (err == nil && integer.IsCommitted(newest.ContentType)) {
-			return badRequest(fmt.Sprintf("%.200q is a balance that this version of scribe reconcile does not recognize; upgrade scribe", op.Key))
-		}
-	}
-	return nil
 }
 
 // protectTransfers rejects an older program's request if it writes a transfer's record without a

@@ -47,13 +47,18 @@ func (h clusterHandler) confirmUpgrade(c *call) error {
 	})
 }
 
-// requireLevel rejects a request for a feature unless the cluster has reached the feature's level.
-func (c *call) requireLevel(b StatusReporter, level uint16, feature string) error {
-	if featureLevel(b) >= level {
+// checkLevel rejects a request unless the cluster has reached the feature level of its route.
+func (c *call) checkLevel() error {
+	level := c.req.route.level
+	if level == 0 || c.backend.Status().Level >= level {
 		return nil
 	}
-	if err := c.read.awaitConsistency(&query{}); err != nil || featureLevel(b) >= level {
+	// The upgrade may have been confirmed on another member.
+	if err := c.read.awaitConsistency(&query{}); err != nil {
 		return err
 	}
-	return badRequest(feature + " requires a cluster at feature level " + strconv.Itoa(int(level)) + "; see scribe upgrade")
+	if c.backend.Status().Level >= level {
+		return nil
+	}
+	return badRequest("this route requires a cluster at feature level " + strconv.Itoa(int(level)) + "; see scribe upgrade")
 }

@@ -36,6 +36,10 @@ type routeSpec struct {
 	// that works is documented.
 	params []string
 
+	// level is the feature level that the cluster must have confirmed, because members of the previous
+	// release would mishandle what the route writes. It is 0 if every member supports the route.
+	level uint16
+
 	writes   bool // a failed request may still have appended an entry
 	finishes bool // the handler does not notice a disconnect, because it writes in several steps
 	batch    bool // errors identify one of several operations

@@ -152,15 +152,6 @@ func LastAccess(b KeyManager) *access.Table {
 	return keys
 }
 
-// featureLevel returns the cluster's feature level. A node has a method for it, because its whole
-// status is too expensive to assemble for each request.
-func featureLevel(b StatusReporter) uint16 {
-	if node, ok := b.(capability.LevelReporter); ok {
-		return node.FeatureLevel()
-	}
-	return b.Status().Level
-}
-
 // consistencyBetween returns the consistency proof between two sizes, which can be in either order.
 // On a node it does not compute the two roots, which a client has in its checkpoints.
 func consistencyBetween(b ProofReader, size, otherSize uint64) ([]merkle.Hash, error) {

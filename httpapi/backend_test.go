@@ -4,7 +4,24 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"github.com/scribe-ledger/scribe/internal/security/access"
 )
+
+func TestRouteWaitsForItsFeatureLevel(t *testing.T) {
+	m := newModel()
+	m.status.Level = 10
+	api := newAPI(Options{Backend: Always(&staleUntilBarrier{m, func() { m.status.Level = 11 }})})
+	api.addRoutes([]routeSpec{
+		{pattern: "GET /v1/confirmed", level: 11, needs: anyOf(access.Inspect), handler: serveOpenAPI},
+		{pattern: "GET /v1/unconfirmed", level: 12, needs: anyOf(access.Inspect), handler: serveOpenAPI},
+	})
+	doRequest(api, "GET /v1/confirmed", "").wantStatus(t, 200)
+	p := doRequest(api, "GET /v1/unconfirmed", "").wantProblem(t, 400, codeBadRequest)
+	if !strings.Contains(p["detail"].(string), "feature level 12; see scribe upgrade") {
+		t.Errorf("got %v", p)
+	}
+}
 
 // TestOneBackendPerRequest checks that every route calls Options.Backend exactly once.
 func TestOneBackendPerRequest(t *testing.T) {

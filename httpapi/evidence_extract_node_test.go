@@ -146,7 +146,7 @@ func TestTenantQueriesASharedIndex(t *testing.T) {
 	if _, err := describeList(verifying.Query(t.Context(), "typo", client.QueryOptions{}), 0); !client.IsCode(err, client.CodeIndexNotFound) || client.Refused(err) {
 		t.Errorf("an unknown index: %v", err)
 	}
-	tenant.want(400, "GET /v1/proof/index/i?extract=1&limit=1").has("require view")
+	tenant.want(400, "GET /v1/proof/index/i?extract=1&limit=1").has("excludes limit")
 	tenant.want(400, "GET /v1/proof/index/i?extract=1&total=n&total=n").has("distinct")
 	tenant.want(403, "GET /v1/proof/evidence?extract=1&prefix=t/")
 

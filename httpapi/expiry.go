@@ -5,7 +5,6 @@ import (
 	"net/http"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
-	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/server/privacy"
 	"github.com/scribe-ledger/scribe/internal/server/request"
 )
@@ -57,9 +56,6 @@ func readExpiryRequest(c *call) (r privacy.ExpiryRequest, _ error) {
 
 // resumeExpiry serves POST /v1/admin/expiry/resume.
 func (h tenantHandler) resumeExpiry(c *call) error {
-	if err := c.requireLevel(h.keys.backend, erasure.LevelRetention, "expiry"); err != nil {
-		return err
-	}
 	keys, err := h.subjects.writableKeys(c)
 	if err != nil {
 		return err

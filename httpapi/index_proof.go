@@ -317,7 +317,7 @@ func (r *indexProofRequest) extractOptions() (prove.QueryExtractOptions, error) 
 		return opts, err
 	}
 	opts.Uncovered, opts.IsExact = uint64(count.uncovered), count.isExact
-	opts.IsOnlyErased = count.isOnlyErased() && featureLevel(r.c.backend) >= stateproof.LevelOnlyErased
+	opts.IsOnlyErased = count.isOnlyErased()
 	return opts, nil
 }
 

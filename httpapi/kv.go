@@ -247,7 +247,7 @@ func (h kvHandler) parseWriteHeaders(c *call, ri *requestInfo, op ledger.WriteOp
 	}
 	s, header := &singleWrite{ops: [1]ledger.WriteOp{op}}, ri.Header
 	s.cmd.Ops = s.ops[:]
-	if err := h.addUnchangedCondition(c, header, s.cmd.Ops); err != nil {
+	if err := addUnchangedCondition(header, s.cmd.Ops); err != nil {
 		return nil, err
 	}
 	if op.Op == tlog.OpPut {

@@ -126,8 +126,7 @@ func (h kvHandler) newBatchCommand(c *call, ri *requestInfo, headers batchHeader
 			"state before the batch; write each key once with its final value, or use adds")
 		return cmd, batch, p.atOp(batch.IndexOfOp(i))
 	}
-	err = h.checkFeatureLevel(c, cmd.Ops)
-	return cmd, batch, err
+	return cmd, batch, nil
 }
 
 // appendBatchReceipt appends the JSON receipt of a batch that has appended entries.
@@ -137,9 +136,6 @@ func (c *call) appendBatchReceipt(dst []byte, cmd *ledger.Command, rc *ledger.Re
 	dst = strconv.AppendUint(append(dst, `,"count":`...), rc.Count, 10)
 	dst = jsonenc.AppendTime(append(dst, `,"time":"`...), rc.Time)
 	dst = appendPrincipal(append(dst, '"'), cmd.Principal)
-	if !cmd.CommitsAdds && c.req.wantsCommitments() && command.HasAdd(cmd.Ops) {
-		dst = append(dst, `,"cannot_commit":true`...)
-	}
 	dst, err := c.appendBalances(dst, cmd, rc)
 	return append(dst, "}\n"...), err
 }
@@ -201,9 +197,6 @@ func (h kvHandler) admitChecks(c *call, b *request.Batch) error {
 	if isArchive(h.backend) {
 		return &problem{status: http.StatusMethodNotAllowed, code: codeReadOnly,
 			detail: "an archive may lack recent writes, so it cannot evaluate checks; send the batch to a member of the cluster"}
-	}
-	if err := c.requireLevel(h.backend, ledger.LevelExtended, "a check in a batch"); err != nil {
-		return err
 	}
 	if ledger.FindCheckBeyond(b.Checks, h.backend.NextSeq()) < 0 {
 		return nil

@@ -196,7 +196,7 @@ func TestBatchLimits(t *testing.T) {
 	}
 }
 
-// writableFixture is a ledgerFixture at feature level 5 that also accepts writes over HTTP.
+// writableFixture is a ledgerFixture that also accepts writes over HTTP.
 type writableFixture struct {
 	*ledgerFixture
 	mu sync.Mutex // held while the log grows
@@ -206,7 +206,7 @@ type writableFixture struct {
 
 func newWritableFixture(t *testing.T) *writableFixture {
 	x := &writableFixture{ledgerFixture: newLedgerFixture(t)} // entry 0 is "first"
-	x.status.Level, x.recordsTrees = ledger.LevelExtended, true
+	x.recordsTrees = true
 	x.api = New(Options{Backend: Always(x)})
 	return x
 }
@@ -297,15 +297,10 @@ func TestChecks(t *testing.T) {
 		}
 	}
 	x.postBatch(puts("b", "c"), "Idempotency-Key: k").wantProblem(t, 422, codeIdempotency)
-	x.status.Level--
-	if p := x.postBatch(holds+puts("out")).wantProblem(t, 400, codeBadRequest); !strings.Contains(p["detail"].(string), "feature level 5") {
-		t.Errorf("below level 5: %v", p)
-	}
 }
 
 func TestChecksRequireReadAccess(t *testing.T) {
 	m := newModel()
-	m.status.Level = ledger.LevelExtended
 	ring, api := protectModel(t, m), New(Options{Backend: Always(m)})
 	for op, allowed := range map[string]bool{
 		`"check","key":"own/a","if_none_match":"*"`:                           true,

@@ -190,8 +190,8 @@ func TestOlderReconcileCannotReplaceACommittedBalance(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	if _, err := older.Reconcile(t.Context(), []client.BatchOp{{Op: client.OpPut, Key: "t/shop"}}, nil, ""); err != nil {
-		t.Error(err)
+	if _, err := older.Reconcile(t.Context(), []client.BatchOp{{Op: client.OpPut, Key: "t/shop"}}, nil, ""); !client.IsCode(err, client.CodeBadRequest) {
+		t.Errorf("an older program's put of an ordinary value got %v", err)
 	}
 }
 

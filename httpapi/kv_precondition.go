@@ -198,7 +198,7 @@ const ifUnchanged = "X-Scribe-If-Unchanged-Since"
 
 // addUnchangedCondition adds the condition from the ifUnchanged header to the only operation of a
 // write.
-func (h kvHandler) addUnchangedCondition(c *call, header http.Header, ops []ledger.WriteOp) error {
+func addUnchangedCondition(header http.Header, ops []ledger.WriteOp) error {
 	lines := header[ifUnchanged]
 	if len(lines) == 0 {
 		return nil
@@ -208,16 +208,5 @@ func (h kvHandler) addUnchangedCondition(c *call, header http.Header, ops []ledg
 		return badRequest(ifUnchanged + " must be a single seq and cannot be combined with another condition")
 	}
 	ops[0].Conditions = []ledger.Condition{{Kind: ledger.IfUnchanged, Seqs: []uint64{seq}}}
-	return h.checkFeatureLevel(c, ops)
-}
-
-// checkFeatureLevel rejects conditions that some member of the cluster might be unable to apply.
-func (h kvHandler) checkFeatureLevel(c *call, ops []ledger.WriteOp) error {
-	isNew := func(op ledger.WriteOp) bool {
-		return len(op.Conditions) > 0 && op.Conditions[0].Kind == ledger.IfUnchanged
-	}
-	if !slices.ContainsFunc(ops, isNew) {
-		return nil
-	}
-	return c.requireLevel(h.backend, ledger.LevelUnchanged, "the if-unchanged condition")
+	return nil
 }

@@ -35,8 +35,6 @@ func newMeteredBackend(t *testing.T, maxRequestMemory int64) *meteredBackend {
 	return b
 }
 
-func (*meteredBackend) FeatureLevel() uint16 { return command.LevelSupplements }
-
 func (b *meteredBackend) Write(ctx context.Context, cmd *ledger.Command) (ledger.Receipt, error) {
 	data, err := command.EncodeIndexed(cmd, command.Lookups{}, b.x.l.Indexes())
 	if err != nil {
@@ -88,7 +86,7 @@ func TestWriteIsChargedForItsExpansion(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := newMeteredBackend(t, 0)
-			if r := doRequest(b.api, tc.request, tc.body, jsonType); r.status != http.StatusCreated || b.encoded < tc.rowBytes {
+			if r := doRequest(b.api, tc.request, tc.body, jsonType, "X-Scribe-Commit: 1"); r.status != http.StatusCreated || b.encoded < tc.rowBytes {
 				t.Fatalf("%d bytes of rows: %+v", b.encoded, r)
 			}
 			expansion := 2*b.encoded + tc.ops*batchOpBytes

@@ -209,7 +209,8 @@ func (b *queueCountingBackend) WriteAll(_ context.Context, cmds []*ledger.Comman
 func TestStreamsDoNotFillProposalQueue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := &queueCountingBackend{model: newModel(), open: make(chan struct{})}
-		api, body := New(Options{Backend: Always(b)}), strings.Repeat(putLine("a", `,"idempotency_key":"k"`), 512)
+		// The condition gives each put a command of its own.
+		api, body := New(Options{Backend: Always(b)}), strings.Repeat(putLine("a", `,"idempotency_key":"k","if_match":0`), 512)
 		for range 16 {
 			go api.ServeHTTP(httptest.NewRecorder(), streamOf(strings.NewReader(body)))
 		}

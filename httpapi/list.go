@@ -157,7 +157,7 @@ func (w *listWriter) addPage(p *page) error {
 	if !w.binary {
 		w.buf = append(w.buf, `{"entries":[`...)
 	}
-	w.positions = p.positions && c.read.issuesPositions()
+	w.positions = p.positions
 	var comma, next string
 	var unreadable unreadableCounts // up to the last entry of the page
 	for n := 0; it.Next(); n++ {

@@ -1192,6 +1192,7 @@ paths:
     post:
       operationId: reconcile
       summary: Append writes of a former cluster under their original idempotency keys
+      description: Requires `X-Scribe-Commit`, by which the caller states that it recognizes balances with commitments.
       parameters:
         - $ref: '#/components/parameters/Idempotency-Key'
         - $ref: '#/components/parameters/X-Scribe-Idempotency-Retention'
@@ -2283,7 +2284,7 @@ components:
        description: Return only the entries of this subject.}
     whole_batches:
       {name: whole_batches, in: query, schema: {$ref: '#/components/schemas/Flag'},
-       description: Send the selected entries of a batch as one event. Requires feature level 5.}
+       description: Send the selected entries of a batch as one event.}
     reverse:
       {name: reverse, in: query, schema: {$ref: '#/components/schemas/Flag'},
        description: List in descending key order.}
@@ -2657,7 +2658,7 @@ components:
         time: {$ref: '#/components/schemas/Time'}
         principal: {type: string}
         balances: {type: array, items: {type: string}, description: The result of each add.}
-        cannot_commit: {type: boolean, description: 'The request has X-Scribe-Commit, but the feature level is below 7.'}
+        cannot_commit: {type: boolean, deprecated: true, description: Never sent.}
         checkpoint: {type: string, nullable: true}
         checkpoint_missing: {type: string}
         checkpoint_missing_code: {type: string}
@@ -2685,7 +2686,7 @@ components:
         time: {$ref: '#/components/schemas/Time'}
         principal: {type: string}
         balances: {type: array, items: {type: string}, description: The result of each add.}
-        cannot_commit: {type: boolean, description: 'The request has X-Scribe-Commit, but the feature level is below 7.'}
+        cannot_commit: {type: boolean, deprecated: true, description: Never sent.}
         checkpoint: {type: string, nullable: true}
         checkpoint_missing: {type: string}
         checkpoint_missing_code: {type: string}
@@ -2721,7 +2722,7 @@ components:
         principal: {type: string}
         batch:
           type: object
-          description: The batch that appended the entry, from feature level 5. No hash covers it.
+          description: The batch that appended the entry, if the ledger has recorded it. No hash covers it.
           required: [first_seq, count]
           properties:
             first_seq: {type: integer, format: int64, minimum: 0}

@@ -12,7 +12,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/server/capability"
 	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
-	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
 )
@@ -57,9 +56,6 @@ func (h proofHandler) recordAudit(c *call) error {
 	node, ok := h.backend.(capability.AuditRecorder)
 	if !ok {
 		return &problem{status: http.StatusMethodNotAllowed, code: codeReadOnly, detail: "send the confirmation to a member of the cluster"}
-	}
-	if err := c.requireLevel(h.backend, ledger.LevelAudits, "an auditor's confirmation"); err != nil {
-		return err
 	}
 	state := h.signingState()
 	confirmed, _, err := key.Open(r.Checkpoint)
@@ -111,9 +107,6 @@ func (h proofHandler) proveAudit(c *call) error {
 	}
 	node, err := c.extractor()
 	if err != nil {
-		return err
-	}
-	if err := c.requireLevel(h.backend, ledger.LevelAudits, "an auditor's confirmation"); err != nil {
 		return err
 	}
 	audits := h.signingState().Audits

@@ -13,7 +13,6 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -143,7 +142,7 @@ func TestAlteredOptionalFields(t *testing.T) {
 // and that a role that may not read values gets none.
 func TestOptionalFieldsRespectAccess(t *testing.T) {
 	x := newLedgerFixture(t)
-	x.recordsTrees, x.model.status.Level = true, access.LevelNeighborProofs
+	x.recordsTrees = true
 	ring := protectModel(t, x.model)
 	near := bearer(doRequest(x.api, "POST "+keysPath, `{"name":"near","role":"reader","prefixes":["own/"],"neighbor_proofs":true}`,
 		bearer(ring["admin"]), jsonType).wantStatus(t, 201).decodeJSON(t)["key"].(string))

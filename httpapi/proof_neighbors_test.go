@@ -3,8 +3,6 @@ package httpapi
 import (
 	"strings"
 	"testing"
-
-	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
 // TestNeighborProofs checks that an access key with prefixes gets newest-version and range proofs
@@ -18,9 +16,6 @@ func TestNeighborProofs(t *testing.T) {
 	}
 	secretOf := func(p reply) string { return bearer(p.decodeJSON(t)["key"].(string)) }
 	const body = `{"name":"near","role":"reader","prefixes":["a","b","own/"],"neighbor_proofs":true}`
-	m.status.Level = access.LevelNeighborProofs - 1
-	admin("", body).wantProblem(t, 400, codeBadRequest)
-	m.status.Level = access.LevelNeighborProofs
 	admin("", `{"name":"all","role":"reader","neighbor_proofs":true}`).wantProblem(t, 400, codeBadRequest)
 	admin("", body).wantStatus(t, 201)
 	allowed := secretOf(admin("/near/rotate", "").wantStatus(t, 200))

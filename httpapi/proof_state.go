@@ -216,7 +216,7 @@ func (rs *readState) signedCheckpointFor(seq uint64) (sign.Signed, error) {
 
 // completeProof adds the position and the values to p.
 func (c *call) completeProof(p *prove.StateProof) (err error) {
-	if p.LastLeaf != (merkle.Hash{}) && c.read.issuesPositions() {
+	if p.LastLeaf != (merkle.Hash{}) {
 		p.Position = position.After(p.Size-1, p.LastLeaf).String()
 	}
 	p.Values, err = c.subjects.provenValues(p.Puts)

@@ -73,7 +73,6 @@ func keysRequest(keys ...string) stateproof.Request {
 
 func TestStateProofHasSmallValuesAndPosition(t *testing.T) {
 	x := newLedgerFixture(t)
-	x.status.Level = levelPositions
 	x.writeKey("small", tlog.OpPut, strings.Repeat("s", proofValueBytes-1))
 	x.writeKey("large", tlog.OpPut, strings.Repeat("l", proofValueBytes))
 	for _, place := range []string{"the tail", "a segment"} {

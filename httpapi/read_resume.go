@@ -11,10 +11,6 @@ import (
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
-// levelPositions is the feature level from which every member accepts positions. Below that level
-// no positions are issued, because the next request may reach another member.
-const levelPositions = 5
-
 // A resumePoint is where a list or watch continues: after the first Size entries.
 type resumePoint struct {
 	position.Position
@@ -113,16 +109,10 @@ func (rs *readState) noticeBeyondEnd(from uint64) bool {
 	return true
 }
 
-// issuesPositions reports whether responses may contain positions.
-func (rs *readState) issuesPositions() bool {
-	return isArchive(rs.backend) || featureLevel(rs.backend) >= levelPositions
-}
-
-// pointAt returns the point after the first size entries. The point has no tag if positions are not
-// issued, or if the last of those entries is unreadable. One unreadable entry must not make a read
-// of other entries fail.
+// pointAt returns the point after the first size entries. The point has no tag if the last of those
+// entries is unreadable. One unreadable entry must not make a read of other entries fail.
 func (rs *readState) pointAt(size uint64) resumePoint {
-	if size > rs.backend.NextSeq() || !rs.issuesPositions() {
+	if size > rs.backend.NextSeq() {
 		return plainPoint(size)
 	}
 	if size == 0 {

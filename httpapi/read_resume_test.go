@@ -11,10 +11,9 @@ import (
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
-// newHistory returns a ledger that issues positions, with one entry for each value.
+// newHistory returns a ledger with one entry for each value.
 func newHistory(values ...string) *model {
 	m := newModel()
-	m.status.Level = levelPositions
 	for i, value := range values {
 		m.put(fmt.Sprint("k", i%2), value)
 	}
@@ -81,11 +80,6 @@ func TestEventSourceAlwaysHasAnID(t *testing.T) {
 	late.expectLines(`^id:`+at+`$`, `^$`)
 	r.api.cancelClosing()
 	late.expectLines(`^id:`+at+`$`, `^event: end$`, `"position":"`+at+`","resume":2}$`)
-
-	// Members below the feature level would reject a position.
-	older := newTestServer(t, nil)
-	older.model.put("k0", "a")
-	older.open("GET /v1/watch").expectLines(`^id:0$`, `^$`)
 }
 
 func TestEventSourceSurvivesLostQuorum(t *testing.T) {

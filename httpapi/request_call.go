@@ -131,9 +131,13 @@ func (a *API) serve(rt *route, rawKey string, w http.ResponseWriter, r *http.Req
 	}
 }
 
-// runHandler runs the route's handler, unless the query has a parameter that the route rejects.
+// runHandler runs the route's handler, unless the query has a parameter that the route rejects,
+// or the route cannot be served yet.
 func (c *call) runHandler() error {
 	if err := c.checkParams(); err != nil {
+		return err
+	}
+	if err := c.checkLevel(); err != nil {
 		return err
 	}
 	return c.req.route.handler(c)

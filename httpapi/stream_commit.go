@@ -110,7 +110,7 @@ func (s *writeStream) commitChunks(chunks []*streamChunk) error {
 	done := 0 // number of operations that have a result
 	for at := 0; at < len(ops); {
 		n := keyedRunLength(ops[at:])
-		if n >= minKeyedRun && featureLevel(s.h.backend) >= command.LevelExtended {
+		if n >= minKeyedRun {
 			err := s.commitOps(ops[done:at])
 			done = at
 			if err == nil {

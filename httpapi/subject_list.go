@@ -261,7 +261,7 @@ func (h subjectHandler) findErasedSubjects(c *call) error {
 	}
 	for i, name := range names {
 		tenant := c.auth.tenant()
-		if tenant == "" && entryKeys != nil && c.auth.keys.HasTenants() && featureLevel(h.backend) >= subject.LevelTenantOfKey {
+		if tenant == "" && entryKeys != nil && c.auth.keys.HasTenants() {
 			tenant = c.auth.keys.TenantOf([]byte(entryKeys[i]))
 		}
 		names[i] = subject.Qualify(tenant, name)

@@ -22,7 +22,7 @@ const maxKeysPerTimeout = 256
 // write's timeout. If prepareKeys fails, nothing was written. The commands must have their subject
 // rules.
 func prepareKeys(ctx context.Context, backend StatusReporter, table *access.Table, timeout time.Duration, cmds ...*ledger.Command) error {
-	names := predictSubjects(backend, table, cmds)
+	names := predictSubjects(table, cmds)
 	if len(names) <= maxKeysPerTimeout {
 		return nil
 	}
@@ -43,7 +43,7 @@ func prepareKeys(ctx context.Context, backend StatusReporter, table *access.Tabl
 
 // predictSubjects returns the qualified names of the subjects that cmds name, as far as they are
 // known without reading the ledger, and without adjacent duplicates.
-func predictSubjects(backend StatusReporter, table *access.Table, cmds []*ledger.Command) []string {
+func predictSubjects(table *access.Table, cmds []*ledger.Command) []string {
 	var names []string
 	for _, cmd := range cmds {
 		for i := range cmd.Ops {
@@ -54,9 +54,6 @@ func predictSubjects(backend StatusReporter, table *access.Table, cmds []*ledger
 			tenant := cmd.Tenant
 			if tenant == "" && table.HasTenants() {
 				tenant = table.TenantOf(op.Key)
-				if tenant != "" && featureLevel(backend) < subject.LevelTenantOfKey {
-					continue // The subject depends on the key's previous value.
-				}
 			}
 			names = append(names, subject.Qualify(tenant, op.Subject))
 		}

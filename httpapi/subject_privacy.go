@@ -26,7 +26,6 @@ func newPrivacyService(c *call) *privacy.Service {
 		WriterHistory:            c.writerHistory,
 		DescribeError:            func(err error) string { return classifyError(err, false).detail },
 		Schedule:                 tenants.schedule,
-		FeatureLevel:             func() uint16 { return featureLevel(c.backend) },
 		LastAccess:               func() *access.Table { return LastAccess(c.backend) },
 		FindFirstSeqAfterRestore: func() (uint64, error) { return findFirstSeqAfterRestore(c.backend) },
 		Thresholds:               c.thresholds(),

@@ -87,8 +87,8 @@ func TestNodeWithoutKeyStore(t *testing.T) {
 
 	envelope := erasure.Envelope{Key: erasure.KeyID{Generation: 1}}
 	reconcile := `POST /v1/admin/reconcile {"batch":{"ops":[{"op":"put","key":"lost","value":"ciphertext","content_type":"%s"}]}}`
-	c.want(400, fmt.Sprintf(reconcile, erasure.EnvelopePrefix))
-	c.want(201, fmt.Sprintf(reconcile, envelope.Encode()))
+	c.want(400, fmt.Sprintf(reconcile, erasure.EnvelopePrefix), "X-Scribe-Commit: 1")
+	c.want(201, fmt.Sprintf(reconcile, envelope.Encode()), "X-Scribe-Commit: 1")
 	for _, target := range []string{"kv/lost", "range", "history/lost?values=1", "proof/latest/lost?value=1"} {
 		c.want(409, "GET /v1/"+target).has("erasure_not_configured")
 	}

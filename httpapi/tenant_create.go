@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
-	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/server/feed"
 	"github.com/scribe-ledger/scribe/internal/server/privacy"
 	"github.com/scribe-ledger/scribe/internal/server/request"
@@ -31,9 +30,6 @@ func (h tenantHandler) createTenant(c *call) error {
 	}
 	asked := r.tenant
 	c.auth.subject = asked.Name
-	if err := c.requireLevel(h.keys.backend, access.LevelTenantRecords, "creating a tenant"); err != nil {
-		return err
-	}
 	months := asked.Retention.Months
 	if months > 0 {
 		if err := h.requireExpiry(c); err != nil {
@@ -42,10 +38,6 @@ func (h tenantHandler) createTenant(c *call) error {
 	}
 	var out tenantJSON
 	err = h.keys.changeKeys(c, func(keys *access.Table) (access.Change, error) {
-		if featureLevel(h.keys.backend) < erasure.LevelRetention {
-			// The record cannot have the id yet, so a retry finds the name taken. That is the safe error.
-			asked.CreationID = ""
-		}
 		existing := keys.Tenant(asked.Name)
 		isRepetition := existing != nil && !existing.IsClosed && existing.CreatedBy == asked.CreatedBy && hasSamePrefixes(existing, asked)
 		isOwnRetry := isRepetition && asked.CreationID != "" && asked.CreationID == existing.CreationID

@@ -1,10 +1,6 @@
 package httpapi
 
-import (
-	"net/http"
-
-	"github.com/scribe-ledger/scribe/internal/security/erasure"
-)
+import "net/http"
 
 // holdTenant serves POST /v1/admin/tenants/<name>/hold.
 func (h tenantHandler) holdTenant(c *call) error { return h.setHold(c, "hold", true) }
@@ -15,9 +11,6 @@ func (h tenantHandler) releaseTenant(c *call) error { return h.setHold(c, "relea
 func (h tenantHandler) setHold(c *call, action string, hold bool) error {
 	t, err := h.findNamedTenant(c)
 	if err != nil {
-		return err
-	}
-	if err := c.requireLevel(h.keys.backend, erasure.LevelRetention, "the legal hold of a tenant"); err != nil {
 		return err
 	}
 	keys, err := h.subjects.writableKeys(c)

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
-	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/retention"
 	"github.com/scribe-ledger/scribe/internal/server/capability"
 	"github.com/scribe-ledger/scribe/internal/server/request"
@@ -88,9 +87,6 @@ func (h tenantHandler) setRetention(c *call) error {
 
 // requireExpiry returns an error if a retention would promise an expiry that cannot happen.
 func (h tenantHandler) requireExpiry(c *call) error {
-	if err := c.requireLevel(h.keys.backend, erasure.LevelRetention, "a retention"); err != nil {
-		return err
-	}
 	_, err := h.subjects.writableKeys(c)
 	return err
 }

@@ -29,7 +29,6 @@ type watchStream struct {
 	beyondEnd bool        // the start is past the end of the ledger
 	erasures  bool        // erasures are sent as events
 	expiries  bool        // expiries are sent as events
-	positions bool        // entry events are followed by their positions
 
 	next           uint64 // all matching entries below this seq have been sent or are in out
 	until          uint64 // if not 0, the watch ends once next has reached it
@@ -106,11 +105,6 @@ func (h streamHandler) prepareWatch(c *call) (*watchStream, error) {
 	if err != nil {
 		return nil, err
 	}
-	if whole && !isArchive(h.backend) {
-		if err := c.requireLevel(h.backend, ledger.LevelExtended, "whole_batches"); err != nil {
-			return nil, err
-		}
-	}
 	if err := w.parseErasureOptions(&q); err != nil {
 		return nil, err
 	}
@@ -151,7 +145,6 @@ func (h streamHandler) prepareWatch(c *call) (*watchStream, error) {
 		}
 	}
 	w.beyondEnd, w.start = c.read.noticeBeyondEnd(w.next), c.read.pointAt(w.next)
-	w.positions = w.start.tagged || c.read.issuesPositions()
 	return w, nil
 }
 

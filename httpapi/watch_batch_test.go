@@ -105,8 +105,6 @@ func TestWatchWholeBatches(t *testing.T) {
 		}
 	}
 	doRequest(x.api, "GET /v1/watch?whole_batches=1&from=9", "").wantProblem(t, 400, codeBadRequest)
-	x.status.Level--
-	doRequest(x.api, "GET /v1/watch?whole_batches=1", "").wantProblem(t, 400, codeBadRequest)
 }
 
 // TestLiveWholeBatches follows batches whose selected entries are in separate spans and chunks.

@@ -93,9 +93,7 @@ func (w *watchStream) addEvent(e *ledger.Entry) error {
 		return err
 	}
 	w.addFraming("\n")
-	if w.positions {
-		w.addResumeID(resumePoint{Position: position.After(e.Seq, e.Leaf), tagged: true})
-	}
+	w.addResumeID(resumePoint{Position: position.After(e.Seq, e.Leaf), tagged: true})
 	w.unsent = true
 	return nil
 }

@@ -67,19 +67,20 @@ func TestWatch(t *testing.T) {
 	r := newTestServer(t, nil)
 	r.model.put("a/1", "one\ntwo")
 	r.model.put("b/1", "other")
-	events := r.open("GET /v1/watch?from=0&prefix=a/").expectLines(`^id: 0$`, `^event: entry$`, `^data: {"seq":0,.*"one\\ntwo".*}$`, `^$`)
+	events := r.open("GET /v1/watch?from=0&prefix=a/").expectLines(`^id:start$`, `^$`,
+		`^id: 0$`, `^event: entry$`, `^data: {"seq":0,.*"one\\ntwo".*}$`, `^$`, `^id:0-[0-9a-f]{16}$`, `^$`)
 	resumed := r.open("GET /v1/watch?from=0&keys_only=1", asLines, "Last-Event-ID: 0").expectLines(`^{"seq":1,.*"b/1","size":5`)
 	fresh, future := r.open("GET /v1/watch", asLines), r.open("GET /v1/watch?from=3", asLines)
 	reply{header: events.header}.wantHeaders(t, "Content-Type", "text/event-stream", "X-Accel-Buffering", "no")
 	reply{header: fresh.header}.wantHeaders(t, "Content-Type", mediaNDJSON, "X-Scribe-From", "2")
 	r.model.put("b/2", strings.Repeat("x", 3*streamFlushSize))
 	r.model.put("a/2", "live")
-	events.expectLines(`^id: 3$`, `^event: entry$`, `"live"`, `^$`)
+	events.expectLines(`^id: 3$`, `^event: entry$`, `"live"`, `^$`, `^id:3-[0-9a-f]{16}$`, `^$`)
 	resumed.expectLines(`^{"seq":2,`, `^{"seq":3,`)
 	fresh.expectLines(`^{"seq":2,.*xx","size":196608,.*}$`, `^{"seq":3,`)
 	future.expectLines(`^{"seq":3,`)
 	r.api.cancelClosing()
-	events.expectLines(`^event: end$`, `^data: {"status":503,"code":"not_ready",.*"resume":4}$`, `^$`).expectEnd()
+	events.expectLines(`^id:3-[0-9a-f]{16}$`, `^event: end$`, `^data: {"status":503,"code":"not_ready",.*"resume":4}$`, `^$`).expectEnd()
 	fresh.expectLines(`"resume":4}$`).expectEnd()
 	r.waitIdle()
 }
@@ -130,7 +131,7 @@ func TestWatchOnPartitionedNode(t *testing.T) {
 	b := &partitionedBackend{model: newModel()}
 	r := newTestServer(t, func(o *Options) { o.Backend, o.Heartbeat = Always(b), time.Millisecond })
 	confirmed, stale := r.open("GET /v1/watch", asLines).expectLines(`^$`), r.open("GET /v1/watch?consistency=stale", asLines)
-	r.open("GET /v1/watch").expectLines(`^:$`, `^:$`)
+	r.open("GET /v1/watch").expectLines(`^id:start$`, `^$`, `^:$`, `^:$`)
 	b.alone.Store(true)
 	confirmed.expectLines(`"no_leader".*"resume":0}`).expectEnd()
 	b.put("a", "late")
@@ -157,7 +158,9 @@ func TestSlowWatcherGetsResumePosition(t *testing.T) {
 		client := slowWriter{httptest.NewRecorder(), 20 * time.Second}
 		New(Options{Backend: Always(m)}).ServeHTTP(client, httptest.NewRequest("GET", "/v1/watch?from=0", nil))
 		body := client.Body.String()
-		if sent := strings.Count(body, "event: entry"); sent == 1000 || !strings.HasSuffix(body, fmt.Sprintf(`too slowly","resume":%d}`+"\n\n", sent)) {
+		sent := strings.Count(body, "event: entry")
+		end := regexp.MustCompile(fmt.Sprintf(`too slowly","position":"%d-[0-9a-f]{16}","resume":%d}\n\n$`, sent-1, sent))
+		if sent == 1000 || !end.MatchString(body) {
 			t.Errorf("%d entries, and then %s", sent, body[len(body)-200:])
 		}
 	})

@@ -21,7 +21,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/storage/system"
 	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
-	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/raft"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -59,7 +58,6 @@ type fork struct {
 	user   *client.Client
 	tail   *Tail
 	before func() error // called before each write by tail
-	older  atomic.Bool  // the cluster is at feature level 3
 
 	failovers int          // selects the former cluster in tailOf
 	received  atomic.Int64 // response bytes read by tail
@@ -91,12 +89,6 @@ func newFork(t *testing.T, common, lost, since string) *fork {
 	server := nodetest.Start(t, nodetest.ServerOptions{
 		KeyStore:    objstore.NewMem(objstore.MemOptions{}),
 		EditOptions: func(_ *node.Options, api *httpapi.Options) { api.MaxBatchBytes = largePadding },
-		WrapBackend: func(backend nodetest.ServerBackend) httpapi.Backend {
-			if f.older.Load() {
-				return unconfirmed{backend}
-			}
-			return backend
-		},
 	})
 	f.node, f.user = server.Node, server.Client
 	f.must(f.node.ConfirmUpgrade(t.Context()))
@@ -339,22 +331,6 @@ func TestLargeValuesEndAWindow(t *testing.T) {
 	}
 	f.must(f.append(Unchanged))
 	f.want("both=new "+first+"k=2 gone big=small", 9)
-}
-
-// unconfirmed is a node whose cluster may still have members that run the previous version.
-type unconfirmed struct{ httpapi.Backend }
-
-func (unconfirmed) Status() nodeapi.Status { return nodeapi.Status{Level: 3} }
-
-func TestOlderMembersGetNoNewCondition(t *testing.T) {
-	for _, lost := range []string{"k=1", "k=L"} {
-		f := newFork(t, "", lost, "")
-		f.older.Store(true)
-		if err := f.append(Unchanged); err == nil || !strings.Contains(err.Error(), "scribe upgrade") {
-			t.Errorf("%s: %v", lost, err)
-		}
-		f.want("", 0)
-	}
 }
 
 func TestFilterRecordsAreSkipped(t *testing.T) {

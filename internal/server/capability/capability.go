@@ -21,7 +21,6 @@ type Member interface {
 	GenerationReporter
 	KeyTableHolder
 	LedgerOwner
-	LevelReporter
 	SplitLeaver
 	StaleReadChecker
 	SubjectKeyHolder
@@ -37,7 +36,6 @@ type (
 	GenerationReporter interface{ Generation() uint64 }
 	KeyTableHolder     interface{ LastAccess() *access.Table }
 	LedgerOwner        interface{ Ledger() *ledger.Ledger }
-	LevelReporter      interface{ FeatureLevel() uint16 }
 	StaleReadChecker   interface{ CheckStaleReads() error }
 	SubjectKeyHolder   interface{ Subjects() *subject.Keys }
 	WriteCounter       interface{ CountWaitingWrites(entries uint64) }

@@ -134,7 +134,7 @@ func (s *Service) SetHold(ctx context.Context, target *Target, hold bool) (Statu
 	}
 	if errors.Is(err, subject.ErrUnknown) && target.isBareName() {
 		found := s.FindNamesakes(ctx, target, false)
-		if found.orNil() == nil || s.FeatureLevel() < subject.LevelTenantOfKey { // An older member would ignore the hold.
+		if found.orNil() == nil {
 			return Status{}, found.explainUnknown(err)
 		}
 		status, err = s.Keys.Replay(ctx, target.ID, erasure.Status{Hold: hold}) // accepts an unknown subject

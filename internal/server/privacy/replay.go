@@ -59,9 +59,11 @@ type SavedRetention struct {
 }
 
 // ListRetentions returns the retentions of all tenants. It includes the tenants without one, because
-// a backup may have a retention that was removed since. The list is empty for a tenant's access key.
+// a backup may have a retention that was removed since. The list is empty for a tenant's access key,
+// and on an archive reader, which has no schedule to tell which retention is in effect.
 func (s *Service) ListRetentions() ([]SavedRetention, error) {
-	if s.callerTenant() != "" || s.FeatureLevel() < erasure.LevelRetention {
+	isArchive := s.SubjectIndex == nil
+	if s.callerTenant() != "" || isArchive {
 		return nil, nil
 	}
 	table, err := s.Ledger.Access()

@@ -64,7 +64,6 @@ type Host struct {
 	DescribeError func(error) string
 
 	Schedule                 func() retention.Schedule
-	FeatureLevel             func() uint16
 	LastAccess               func() *access.Table
 	FindFirstSeqAfterRestore func() (uint64, error)
 	Thresholds               *threshold.Set

@@ -3,15 +3,12 @@ package model
 import (
 	"fmt"
 	"net/http"
-	"sync/atomic"
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
-	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/server/config"
-	"github.com/scribe-ledger/scribe/internal/server/wiring"
 	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -27,21 +24,8 @@ type server struct {
 	name              string
 	archive, keyStore objstore.Store
 	log               testkit.Output
-	hasOlderMember    atomic.Bool
+	node              *node.Node
 	stop              func() // can be called repeatedly
-}
-
-// A backend can pretend that its cluster is being upgraded.
-type backend struct {
-	wiring.Backend
-	server *server
-}
-
-func (b backend) FeatureLevel() uint16 {
-	if b.server.hasOlderMember.Load() {
-		return access.LevelTenants - 1
-	}
-	return b.Backend.FeatureLevel()
 }
 
 // A namedStore has a name of its own, by which a backup tells stores apart.
@@ -82,9 +66,8 @@ func (w *world) start(s *server) {
 		opts.Wall = func() time.Time { return time.Now().Add(time.Duration(w.wallOffset.Load())) }
 		w.lowerNodeThresholds(opts, api)
 	}
-	o.WrapBackend = func(b wiring.Backend) httpapi.Backend { return backend{b, s} }
 	running := nodetest.Start(w.t, o)
-	s.RoundTripper, s.stop = running.Transport, running.Stop
+	s.RoundTripper, s.node, s.stop = running.Transport, running.Node, running.Stop
 	if running.Node.WithholdsValues() {
 		// The checks for leaks would find nothing while a restored ledger withholds its values.
 		w.must(running.Node.MarkChecklist(w.ctx, "erasures"))

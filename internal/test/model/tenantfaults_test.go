@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 )
 
@@ -176,19 +177,21 @@ func (w *world) size() uint64 {
 func TestAccessKeyFromBeforeExtractsIsNotDowngraded(t *testing.T) {
 	withTenant(t, func(w *world) {
 		w.putKeys("t/a", 1)
-		w.server.hasOlderMember.Store(true)
-		_, err := w.plain.AddKey(w.ctx, client.NewAccessKey{AccessKey: client.AccessKey{Name: "early", Role: "writer", Tenant: "early"}})
-		if !client.IsCode(err, client.CodeBadRequest) {
-			w.t.Errorf("a tenant beside an older member: got %v, want a rejection", err)
-		}
+		secret := w.addKey("older", "reader", "t/a")
+		w.must(w.server.node.ChangeKeys(w.ctx, "test", func(keys *access.Table) (access.Change, error) {
+			value := bytes.Replace(keys.Value("older"), []byte(`,"extracts":true`), nil, 1)
+			if bytes.Equal(value, keys.Value("older")) {
+				return access.Change{}, errors.New("the access key has no extracts to remove")
+			}
+			return access.Change{Prefix: keys.Prefix(), Basis: keys.Revision(), Key: keys.EntryKey("older"), Value: value}, nil
+		}))
 		var isOlder bool
-		c := w.connectAs(w.addKey("older", "reader", "t/a"), proxy(func(r *http.Request) (*http.Response, error) {
+		c := w.connectAs(secret, proxy(func(r *http.Request) (*http.Response, error) {
 			if r = r.Clone(r.Context()); isOlder && r.URL.Path == "/v1/proof/answer" {
 				r.URL.Path += "s"
 			}
 			return w.RoundTrip(r)
 		}), w.trust.originKey)
-		w.server.hasOlderMember.Store(false)
 		for _, isOlder = range []bool{false, true, false} {
 			v, err := c.Get(w.ctx, "t/a0", client.GetOptions{})
 			if isOlder && (!errors.Is(err, client.ErrUnprovable) || !strings.Contains(err.Error(), "upgrade")) || !isOlder && (err != nil || !v.Proven.Signed) {

@@ -44,12 +44,7 @@ type ServerOptions struct {
 	EditConfig func(*config.Config)
 	// EditOptions changes the derived options, for what an operator cannot configure.
 	EditOptions func(*node.Options, *httpapi.Options)
-	// WrapBackend returns the backend of a request, given that of the node.
-	WrapBackend func(ServerBackend) httpapi.Backend
 }
-
-// ServerBackend names the backend of a node for tests whose layer may not import package wiring.
-type ServerBackend = wiring.Backend
 
 // A Server is a running node, the only member of its cluster, with its HTTP API.
 type Server struct {
@@ -79,11 +74,7 @@ func Start(t testing.TB, o ServerOptions) *Server {
 	s.Node, err = node.Open(opts)
 	testkit.NoError(t, err)
 
-	backend := wiring.NewBackend(s.Node)
-	api.Backend = httpapi.Always(backend)
-	if o.WrapBackend != nil {
-		api.Backend = func() httpapi.Backend { return o.WrapBackend(backend) }
-	}
+	api.Backend = httpapi.Always(wiring.NewBackend(s.Node))
 	if o.UsesPipes {
 		s.pipes = httpserver.ServePipes(httpapi.New(api).Server())
 		s.URL, s.Transport = "http://localhost", s.pipes // The address is never dialed.

@@ -416,6 +416,6 @@ func (c *contract) walkFailback() {
 	}
 	c.send(200, "GET /v1/admin/tail/"+former+"?from=1").WantBody("saved")
 	c.send(200, "GET /v1/admin/reconcile?from=0&key=s")
-	c.send(201, `POST /v1/admin/reconcile {"batch":{"ops":[{"op":"put","key":"reconciled","value":"v"}]}}`)
+	c.send(201, `POST /v1/admin/reconcile {"batch":{"ops":[{"op":"put","key":"reconciled","value":"v"}]}}`, "X-Scribe-Commit", "1")
 	c.send(412, "PUT /v1/kv/v", "X-Scribe-If-Unchanged-Since", "0")
 }
