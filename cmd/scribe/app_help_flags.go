@@ -76,7 +76,7 @@ var flagGroups = map[string][]flagGroup{
 	},
 	"scribe import": {
 		{"Write", "key prefix dry-run duplicates keep-existing"},
-		{"Input Format", "format csv tsv records encoding mixed-encodings max-expanded-size"},
+		{"Input Format", "format csv tsv records encoding max-expanded-size"},
 		{"Table Row", "header-line columns skip-lines keep-lines last-line repeated-headers totals pad"},
 		{"CSV Syntax", "separator no-quotes loose-quotes multiline formula-escapes"},
 		{"Column Type", "infer-types types decimal-mark date-order century time-zone"},

@@ -7,8 +7,7 @@ import (
 	"os"
 	"strings"
 
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
+	"golang.org/x/text/encoding"
 
 	"github.com/scribe-ledger/scribe/internal/base/plaintext"
 )
@@ -75,5 +74,5 @@ func (env *environment) withTextStream(name string, read func(io.Reader) error) 
 		defer f.Close()
 		in = f
 	}
-	return read(transform.NewReader(in, unicode.BOMOverride(transform.Nop)))
+	return read(plaintext.NewReader(in, encoding.Nop))
 }

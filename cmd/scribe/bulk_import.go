@@ -189,7 +189,6 @@ func addAmbiguityFlags(cmd *cobra.Command, o *datafile.ReadOptions) {
 	f.Var(&o.SkipLines, "skip-lines", "ignore these `LINES` of a table or log, such as 2,7-9")
 	f.Var(&o.KeepLines, "keep-lines", "import these `LINES` as data, even if they look like headers or totals")
 	f.BoolVar(&o.Multiline, "multiline", false, "accept quoted cells whose lines look like rows")
-	f.BoolVar(&o.MixedEncodings, "mixed-encodings", false, "apply --encoding only to lines that are not UTF-8")
 	f.BoolVar(&o.AllFiles, "all-files", false, "include a directory's .git, .DS_Store and similar files")
 }
 

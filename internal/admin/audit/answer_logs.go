@@ -11,7 +11,9 @@ import (
 	"path/filepath"
 	"slices"
 
-	"golang.org/x/text/encoding/unicode"
+	textencoding "golang.org/x/text/encoding"
+
+	"github.com/scribe-ledger/scribe/internal/base/plaintext"
 )
 
 // An answerLog is a file of kept answers, up to its size when it was opened.
@@ -130,7 +132,7 @@ func (l answerLog) openText() (*logText, error) {
 		}
 		text = decompressed
 	case encodingUTF16:
-		text = unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewDecoder().Reader(text)
+		text = plaintext.NewReader(text, textencoding.Nop)
 	}
 	reader := bufio.NewReaderSize(text, 64<<10)
 	head, err := reader.Peek(maxMagicBytes)

@@ -119,7 +119,7 @@ var layers = []map[string]string{
 		"witness":                     "cosig dial merkle metricset sign",
 	},
 	{
-		"internal/admin/bulk/datafile": "client erasure humanize spool system xlsx",
+		"internal/admin/bulk/datafile": "client erasure humanize plaintext spool system xlsx",
 		"internal/security/masterkey":  "backoff dial plaintext subject",
 		"internal/server/request":      "access command erasure integer jsonfilter listwire opfield tlog",
 		"internal/storage/keybackup":   "archive erasure manifest objstore subject vfs",
@@ -162,7 +162,7 @@ var layers = []map[string]string{
 		"httpapi": `access admission capability checklist clock command condition cosig diag erasure evidence failover feed httpserver jsonenc jsonfilter listwire logflow
 			identity index integer ledger manifest merkle metricset nodeapi objstore percent position privacy prove quota readlog request retention runbook sign stateproof subject system threshold timeline tlog trust vfs`,
 		"internal/admin/audit": `access archive command erasure identity index manifest merkle objstore
-			segfile sign sstable stateproof system tlog trust userfile vfs wire`,
+			plaintext segfile sign sstable stateproof system tlog trust userfile vfs wire`,
 		"internal/admin/auditfeed": "client merkle sstable tlog",
 		"internal/admin/calljson":  "client humanize integer opfield",
 		"internal/admin/books":     "client humanize integer position transfer",

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/encoding/unicode"
 )
 
@@ -198,10 +197,7 @@ func TestOptionsDoNotHideOtherAmbiguities(t *testing.T) {
 		{text: clean + "(2 rows)\n", o: ReadOptions{Pad: true}, wantMessage: "line 4 looks like a footer"},
 		{text: "id,n\na,1\nb,1\nSubtotal,2\nc,2\nTotal,4\n", o: ReadOptions{LastLine: 5}, wantMessage: "line 4 looks like a row of totals"},
 		{text: "Shop,A\nid,n\na,1\nShop,B\nid,n\nb,2\n", o: ReadOptions{RepeatedHeaders: Drop}, wantMessage: "line 4 looks like a title"},
-		{text: "id\n1\n" + utf16, wantMessage: "line 3: the file joins UTF-16"},
-		{text: "id\n\xe9\n" + utf16, o: ReadOptions{Encoding: "1252"}, wantMessage: "line 3: the file joins UTF-16"},
-		{text: utf16 + "id\n22\n", wantMessage: "line 3: the file joins UTF-16"},
-		{text: "id\r\n\xe9\r\nü\r\n", o: ReadOptions{Encoding: "1252"}, wantMessage: "line 3 looks like UTF-8"},
+		{text: "id\n1\n" + utf16, wantMessage: "--encoding"},
 	} {
 		if _, _, err := f.read(t); err == nil || !strings.Contains(err.Error(), f.wantMessage) {
 			t.Errorf("%q: %v, want %q", f.text, err, f.wantMessage)
@@ -210,16 +206,12 @@ func TestOptionsDoNotHideOtherAmbiguities(t *testing.T) {
 }
 
 func TestDecidedFiles(t *testing.T) {
-	legacy := encoded(t, charmap.Windows1252, "1,Zoë\n")
 	for name, f := range map[string]readCase{
 		"reordered": {text: "id,name\n1,Zoë\nname,id\nBob,2\n", o: ReadOptions{RepeatedHeaders: Drop}, wantMessage: "headers: line 3"},
 		"totals":    {text: "id,name\n--,----\n1,Zoë\n2,Bob\n(2 rows)\n", o: ReadOptions{Totals: Drop}, wantMessage: `line 5: skipped a footer: "(2 rows)"`},
 		"marks":     {text: "1,Zoë\n" + byteOrderMark + "2,Bob\n", o: ReadOptions{Columns: []string{"id", "name"}}},
 		"skipped":   {text: "id,name\r\n1,Zoë\r\n\"open\r\n\r\n2,Bob\r\n", o: ReadOptions{SkipLines: lines(3, 3)}},
 		"last line": {text: clean + "Total,2\n", o: ReadOptions{LastLine: 4}, want: cleanResult + ` Total={"id":"Total","name":"2"}`},
-		"mixed": {text: byteOrderMark + "id,name\n" + legacy + "1,Zoë\n", o: ReadOptions{Encoding: "1252", MixedEncodings: true},
-			want: "1=" + zoe + " 1=" + zoe},
-		"not mixed": {text: "id\n\xe9\né\n", o: ReadOptions{Encoding: "1252", KeepLines: lines(3, 3)}, want: `é={"id":"é"} Ã©={"id":"Ã©"}`},
 	} {
 		if f.want == "" {
 			f.want = cleanResult

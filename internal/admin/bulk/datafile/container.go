@@ -82,6 +82,8 @@ func (m *meter) Read(b []byte) (int, error) {
 	return n, err
 }
 
+const utf32Advice = "UTF-32, which --encoding does not support; use iconv -f UTF-32 -t UTF-8 FILE | scribe import -"
+
 // foreignFormats lists files that are not text, and what to do with each. Formats that readFile
 // recognizes reach this list only inside a compressed file.
 var foreignFormats = []struct {
@@ -101,6 +103,8 @@ var foreignFormats = []struct {
 	{0, "Rar!\x1a", "a RAR archive; unpack it and import its files"},
 	{257, "ustar\x00", "a tar archive; unpack it with tar -xf and import its files"},
 	{257, "ustar  \x00", "a tar archive; unpack it with tar -xf and import its files"},
+	{0, "\xff\xfe\x00\x00", utf32Advice}, // The decoder would take this for the mark of UTF-16.
+	{0, "\x00\x00\xfe\xff", utf32Advice},
 	{0, "PAR1\x15", "a Parquet file; convert it to CSV or NDJSON"},
 	{0, "SQLite format 3\x00", "an SQLite database; export a table as CSV"},
 }

@@ -61,9 +61,6 @@ func (d *delimitedRows) next() (row, error) {
 			return next, fmt.Errorf("line %d changes the separator to %q; import the files by name, or use --last-line %d, "+
 				"then --header-line %d with --separator", next.line, hint, next.line-1, next.line+1)
 		}
-		if err := d.checkSeam(next.cells[0]); err != nil {
-			return next, fmt.Errorf("line %d: %w", next.line, err)
-		}
 		if err := d.checkQuotes(next); err != nil {
 			return next, err
 		}

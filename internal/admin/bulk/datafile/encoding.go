@@ -3,6 +3,7 @@ package datafile
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -13,7 +14,8 @@ import (
 	"golang.org/x/text/encoding/htmlindex"
 	"golang.org/x/text/encoding/ianaindex"
 	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/encoding/unicode/utf32"
+
+	"github.com/scribe-ledger/scribe/internal/base/plaintext"
 )
 
 // headBytes is how much of a file is searched for its header.
@@ -44,59 +46,52 @@ func EncodingNamed(name string) (encoding.Encoding, error) {
 	return nil, fmt.Errorf("the encoding %q is unknown; known ones include windows-1252, cp850, macintosh, shift_jis and utf-16le", name)
 }
 
-// detectEncoding sets r.in to a UTF-8 reader and r.Encoding to the source encoding, or "" for
-// UTF-8.
-func (r *reader) detectEncoding(in io.Reader) error {
-	r.in = bufio.NewReaderSize(in, headBytes)
-	head, err := peekHead(r.in)
-	if err != nil {
+// decodeText sets r.in to a UTF-8 reader, and r.Encoding to the source encoding, or "" for UTF-8. A
+// byte-order mark takes precedence over the option.
+func (r *reader) decodeText(in io.Reader) error {
+	raw := bufio.NewReader(in)
+	head, err := raw.Peek(raw.Size())
+	if err != nil && !errors.Is(err, io.EOF) {
 		return err
 	}
 	if err := checkIsText(head); err != nil {
 		return err
 	}
-	begins := func(mark string) bool { return bytes.HasPrefix(head, []byte(mark)) }
-	e := unicode.UTF8
+
+	unmarked, err := EncodingNamed(cmp.Or(r.Encoding, "utf-8"))
+	if err != nil {
+		return err
+	}
 	switch {
-	case begins(byteOrderMark):
-		_, _ = r.in.Discard(len(head) - len(bytes.TrimLeft(head, byteOrderMark))) // it is buffered
-		if r.MixedEncodings && r.Encoding != "" {
-			if e, err = EncodingNamed(r.Encoding); err != nil {
-				return err
-			}
-		}
-	case begins("\xff\xfe\x00\x00"), begins("\x00\x00\xfe\xff"):
-		r.Encoding, e = "UTF-32", utf32.UTF32(utf32.BigEndian, utf32.ExpectBOM)
-	case begins("\xff\xfe"), begins("\xfe\xff"):
-		r.Encoding, e = "UTF-16", unicode.UTF16(unicode.BigEndian, unicode.ExpectBOM)
-	case r.Encoding != "":
-		if e, err = EncodingNamed(r.Encoding); err != nil {
-			return err
-		}
-		lines := head[:bytes.LastIndexAny(head, "\r\n")+1]
-		if e != unicode.UTF8 && !r.MixedEncodings && r.KeepLines == nil && utf8.Valid(lines) && utf8.RuneCount(lines) < len(lines) {
-			return fmt.Errorf("the file is valid UTF-8, which decoding as %s would garble; omit --encoding, or add --mixed-encodings if only part of it is", r.Encoding)
-		}
-	case begins("\x00\x00\x00\x00") && !r.Log:
-		return errors.New("the file starts with NUL bytes, as a log can after a rotation; " + logHint)
-	case begins("\x00\x00\x00\x00"): // readLog skips them
-	case isUTF16LE(head):
-		return errUnmarkedUTF16LE
-	case len(head) >= 4 && head[0] == 0 && head[2] == 0:
-		return errors.New("the file looks like UTF-16 without a byte-order mark; if so, use --encoding utf-16be")
+	case hasUTF16Mark(head):
+		r.Encoding = "UTF-16"
+	case unmarked == unicode.UTF8 || bytes.HasPrefix(head, []byte(byteOrderMark)):
+		// The UTF-8 decoder would replace the invalid bytes that checkText reports.
+		r.Encoding, unmarked = "", encoding.Nop
 	}
-	if e == unicode.UTF8 {
-		r.Encoding = ""
-	} else {
-		r.in = bufio.NewReaderSize(r.newDecoder(e), headBytes)
-	}
-	return nil
+	r.in = bufio.NewReaderSize(plaintext.NewReader(raw, unmarked), headBytes)
+	return r.skipMarks()
 }
 
-var errUnmarkedUTF16LE = errors.New("the file looks like UTF-16 without a byte-order mark; if so, use --encoding utf-16le")
+// skipMarks skips the byte-order marks that follow the first if empty files were joined.
+func (r *reader) skipMarks() error {
+	head, err := peekHead(r.in)
+	_, _ = r.in.Discard(len(head) - len(bytes.TrimLeft(head, byteOrderMark))) // it is buffered
+	return err
+}
 
-// isUTF16LE reports whether text starts like two Latin characters in UTF-16LE.
-func isUTF16LE(text []byte) bool { return len(text) >= 4 && text[1] == 0 && text[3] == 0 }
+func hasUTF16Mark(head []byte) bool {
+	return bytes.HasPrefix(head, []byte("\xff\xfe")) || bytes.HasPrefix(head, []byte("\xfe\xff"))
+}
+
+var errAlternatingNULs = errors.New("the text starts with NUL bytes; if it is UTF-16 without a byte-order mark, " +
+	"use --encoding utf-16le or utf-16be")
+
+// hasAlternatingNULs reports whether every second of the first four bytes is NUL. Such bytes are valid
+// UTF-8, so checkText would accept them.
+func hasAlternatingNULs(text []byte) bool {
+	return len(text) >= 4 && ((text[0] == 0 && text[2] == 0) || (text[1] == 0 && text[3] == 0))
+}
 
 // checkText rejects text that was invalid in the file's encoding. Decoders replace such bytes with
 // U+FFFD.
@@ -113,8 +108,8 @@ func (r *reader) checkText(text []byte) error {
 		near = near[:end]
 	}
 	if r.Encoding == "" {
-		return fmt.Errorf("%s is not UTF-8; name the file's encoding, such as --encoding windows-1252, "+
-			"and add --mixed-encodings if other lines are UTF-8", quoteExcerpt(string(near)))
+		return fmt.Errorf("%s is not UTF-8; name the file's encoding, such as --encoding windows-1252", quoteExcerpt(string(near)))
 	}
-	return fmt.Errorf("%s has a character that is corrupt or not valid %s", quoteExcerpt(string(near)), r.Encoding)
+	return fmt.Errorf("%s has a character that is corrupt or not valid %s; check the file's byte-order mark or --encoding",
+		quoteExcerpt(string(near)), r.Encoding)
 }

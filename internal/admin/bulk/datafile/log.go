@@ -24,7 +24,7 @@ var clockPattern = regexp.MustCompile(`\d\d:\d\d:\d\d`)
 func (r *reader) isPlainLog(in *bufio.Reader) bool {
 	_, _ = in.Peek(1) // the next read repeats the error
 	head, _ := in.Peek(in.Buffered())
-	return r.Encoding == "" && detectCompression(head) == "" && checkIsText(head) == nil && !isUTF16Mark(string(head))
+	return r.Encoding == "" && detectCompression(head) == "" && checkIsText(head) == nil && !hasUTF16Mark(head)
 }
 
 // flushingReader calls flush before each read, because the read may block indefinitely.
@@ -90,8 +90,8 @@ func (r *reader) readLog(in io.Reader) error {
 		text := bytes.TrimPrefix(lines.Bytes(), []byte(byteOrderMark))
 		isBlank, isAfterHole := len(bytes.TrimSpace(text)) == 0, line == 1 && hole > 0
 		switch {
-		case isAfterHole && isUTF16LE(text): // the rotation has removed the byte-order mark
-			return errUnmarkedUTF16LE
+		case line == 1 && hasAlternatingNULs(text): // a rotation also removes the byte-order mark
+			return errAlternatingNULs
 		case isBlank && !isAfterHole:
 			continue
 		case isBlank, isFinished, r.UnfinishedLine == Keep:

@@ -73,7 +73,7 @@ func TestLogAfterTruncation(t *testing.T) {
 			t.Errorf("%q has the key %s, want the prefix %s", c.text, keys[0], want)
 		}
 	}
-	if _, _, err := read(hole[:8]+"a\x00b\x00\n\x00", ""); !errors.Is(err, errUnmarkedUTF16LE) {
+	if _, _, err := read(hole[:8]+"a\x00b\x00\n\x00", ""); !errors.Is(err, errAlternatingNULs) {
 		t.Errorf("UTF-16 after NULs: %v", err)
 	}
 	readCase{text: hole[:8] + zoe, wantMessage: logHint}.check(t, true)

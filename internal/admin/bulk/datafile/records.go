@@ -74,7 +74,6 @@ type ReadOptions struct {
 	List string
 
 	Log            bool   // each line is a record, and Key is optional
-	MixedEncodings bool   // lines that are UTF-8 are not decoded with Encoding
 	KeepLines      Lines  // imported as they are, whatever they look like
 	SkipLines      Lines  // of a table or log
 	UnfinishedLine Choice // a log's last line, if it has no line break
@@ -148,7 +147,7 @@ func ReadRecords(in io.Reader, name string, o ReadOptions, each func(Record) err
 
 // readText reads a file in a text format.
 func (r *reader) readText(in io.Reader) error {
-	if err := r.detectEncoding(in); err != nil {
+	if err := r.decodeText(in); err != nil {
 		return err
 	}
 	head, err := peekHead(r.in)
@@ -163,6 +162,10 @@ func (r *reader) readText(in io.Reader) error {
 	switch {
 	case r.Log:
 		err = r.readLog(r.in)
+	case bytes.HasPrefix(head, []byte("\x00\x00\x00\x00")):
+		return errors.New("the file starts with NUL bytes, as a log can after a rotation; " + logHint)
+	case hasAlternatingNULs(head):
+		return errAlternatingNULs
 	case r.Format == XLSX:
 		return errors.New("the file is not a workbook; omit --format xlsx")
 	case strings.HasPrefix(r.extension, ".xls") && bytes.HasPrefix(text, []byte("<")):
