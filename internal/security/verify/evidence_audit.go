@@ -8,8 +8,8 @@ import (
 
 // A wireAudit is an auditor's confirmation in a file (docs/reference/format/audit.md).
 type wireAudit struct {
-	Checkpoint *string      `json:"checkpoint"`
-	Proofs     [][]WireHash `json:"proofs"`
+	Checkpoint *string    `json:"checkpoint"`
+	Proofs     []wirePath `json:"proofs"`
 }
 
 // checkErasuresAndAudit verifies the erasures of a document whose records are verified, and sets a.Recorded. If

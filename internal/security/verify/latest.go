@@ -48,16 +48,16 @@ type wireLatest struct {
 		wireRecorded
 		Leaves []wireLeaf `json:"leaves"`
 	} `json:"segments"`
-	Tail        *wireTail  `json:"tail"`
-	Data        *string    `json:"data"`
-	Consistency []WireHash `json:"consistency"`
+	Tail        *wireTail `json:"tail"`
+	Data        *string   `json:"data"`
+	Consistency wirePath  `json:"consistency"`
 	WireSubject
 }
 
 type wireLeaf struct {
-	Ordinal *uint64    `json:"ordinal"`
-	Record  *string    `json:"record"`
-	Proof   []WireHash `json:"proof"`
+	Ordinal *uint64  `json:"ordinal"`
+	Record  *string  `json:"record"`
+	Proof   wirePath `json:"proof"`
 }
 
 // CheckLatest verifies a response from /v1/proof/latest. It rejects a consistency proof unless

@@ -7,9 +7,9 @@ import (
 
 // wireTail is the run of entries from a proof's as_of to the end of its checkpoint.
 type wireTail struct {
-	Records    []string   `json:"records"`
-	FirstProof []WireHash `json:"first_proof"`
-	LastProof  []WireHash `json:"last_proof"`
+	Records    []string `json:"records"`
+	FirstProof wirePath `json:"first_proof"`
+	LastProof  wirePath `json:"last_proof"`
 }
 
 // addTail verifies a tail and extends l to its checkpoint. If the tail has a version of key, the

@@ -23,9 +23,9 @@ type wireRecorded struct {
 
 // wireIncluded is a record with its inclusion proof in the ledger tree.
 type wireIncluded struct {
-	Record *string    `json:"record"`
-	Index  *uint64    `json:"index"`
-	Proof  []WireHash `json:"proof"`
+	Record *string  `json:"record"`
+	Index  *uint64  `json:"index"`
+	Proof  wirePath `json:"proof"`
 }
 
 // verify checks that the record is included in a checkpoint, and returns it.

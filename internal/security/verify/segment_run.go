@@ -11,12 +11,12 @@ import (
 type wireRun struct {
 	Records []string `json:"records"`
 	// In the default form, the records are consecutive.
-	First      *uint64    `json:"first"`
-	FirstProof []WireHash `json:"first_proof"`
-	LastProof  []WireHash `json:"last_proof"`
+	First      *uint64  `json:"first"`
+	FirstProof wirePath `json:"first_proof"`
+	LastProof  wirePath `json:"last_proof"`
 	// In the compact form, they may have gaps.
-	Ordinals []uint64   `json:"ordinals"`
-	Hashes   []WireHash `json:"hashes"`
+	Ordinals []uint64 `json:"ordinals"`
+	Hashes   wirePath `json:"hashes"`
 }
 
 // isCompact reports whether the run has a field of the compact form.

@@ -22,6 +22,8 @@ func TestDecodeStrict(t *testing.T) {
 		`{"found":1}`, `{"found":truefalse}`, `{"found":nullnull}`, `{"key":1}`, `{"key":"a`, `{"key":"a\`, `{"key":"\x"}`,
 		"{\"key\":\"0123456789\x1f0123456789\"}", "{\"key\":\"é\x000123456789\"}",
 		"{\"key\":\"\n\"}", "{\"key\":\"\xff\"}", `{"segments":{}}`, `{"segments":[[]]}`, `{"segments":[{},]}`, `{"segments":[{}}`,
+		`{"key":"\ud800"}`, `{"asof":1}`, `{"seq":-0}`,
+		`{"consistency":"a"}`, `{"consistency":[["a"]]}`, `{"consistency":["a",1]}`, `{"consistency":[{"a":"b"}]}`,
 	} {
 		if err := decodeStrict([]byte(text), new(wireLatest)); err == nil {
 			t.Errorf("%s is accepted", text)
@@ -32,7 +34,10 @@ func TestDecodeStrict(t *testing.T) {
 // FuzzDecodeStrict checks that encoding/json reads every accepted document in the same way.
 func FuzzDecodeStrict(f *testing.F) {
 	f.Add([]byte(sampleLatest))
-	f.Add([]byte(`{"tail":{"records":[null,"\ud800"]},"found":false,"consistency":[]}`))
+	f.Add([]byte(`{"tail":{"records":[null,"\ud83d\ude00"]},"found":false,"consistency":[]}`))
+	for _, path := range []string{`[ "a" , "" ]`, `["a,b"]`, `[",",","]`, `["\u0061"]`, `["a\",\"b"]`, `["a",null]`, `null`} {
+		f.Add([]byte(`{"consistency":` + path + "}"))
+	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		var got, want wireLatest
 		if decodeStrict(data, &got) != nil {
@@ -58,15 +63,19 @@ func TestOversizedDocumentsAreRejected(t *testing.T) {
 }
 
 func TestArrayElementsAreLimitedPerDocument(t *testing.T) {
-	const threeElements = `{"consistency":[""],"tail":{"records":["",""]}}`
-	decodeAfter := func(earlierElements int) error {
-		d := strictDecoder{rest: threeElements, items: earlierElements}
-		return d.decodeDocument(new(wireLatest))
-	}
-	if err := decodeAfter(maxItems - 3); err != nil {
+	fourElements := []byte(`{"segments":[{"leaves":[]}],"consistency":["[,]"],"tail":{"records":["",""]}}`)
+	if err := decodeDocument(fourElements, new(wireLatest), 4); err != nil {
 		t.Errorf("at the limit: %v", err)
 	}
-	if err := decodeAfter(maxItems - 2); err == nil || !strings.Contains(err.Error(), "array elements") {
+	if err := decodeDocument(fourElements, new(wireLatest), 3); err == nil || !strings.Contains(err.Error(), "array elements") {
 		t.Errorf("above the limit: got %v", err)
+	}
+}
+
+func TestDecodeExactRejectsOnlyTheLiteralNull(t *testing.T) {
+	for text, isValid := range map[string]bool{`{"key":"null"}`: true, `{"key":null}`: false, `{"consistency":[null]}`: false, `null`: false} {
+		if err := decodeExact(text, new(wireLatest)); (err == nil) != isValid {
+			t.Errorf("%s: got %v", text, err)
+		}
 	}
 }

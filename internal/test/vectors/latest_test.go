@@ -97,7 +97,7 @@ func latestVectors(s *suite) {
 	forgeFields(s, "", request, proof, "")
 	forgeEncodings(s, request, proof, "as_of", "segments.0.leaves.0.proof.0", "segments.0.value", "segments.0.entry.record")
 	forgeBothForms(s, request, proof, "key")
-	forgeSurrogate(s, "proof is for key", func(l *ledger) object { return l.latest(string(l.entries[0].Key)) })
+	forgeSurrogate(s, "surrogate", func(l *ledger) object { return l.latest(string(l.entries[0].Key)) })
 	s.rule = "JSON: missing fields"
 	empty := new(ledger).latest("d")
 	s.reject("segment of one entry without proof", request, new(ledger).put("d").seal().latest("d").without("segments.0.leaves.0.proof"), "missing")
