@@ -19,14 +19,14 @@ func ParseBatch(text string) ([]client.BatchOp, error) {
 		return nil, fmt.Errorf("line %d: the operations are not valid UTF-8; use key_b64 and value_b64 for binary data", line)
 	}
 	var ops batchOps
-	for in.skip(whiteSpace) {
+	for in.skipSpace() {
 		v, err := in.readValue()
 		if err != nil {
 			return nil, err
 		}
 		if len(ops) > 0 || !isOpList(v) {
 			err = ops.add(v)
-		} else if in.skip(whiteSpace) {
+		} else if in.skipSpace() {
 			err = fmt.Errorf("line %d: unexpected text after the operations", in.line)
 		} else {
 			err = ops.addList(v)

@@ -27,14 +27,14 @@ func DecodeRequest(text []byte, fields any, maxElements int) error {
 		return fmt.Errorf("line %d: the request is not valid UTF-8; use the fields that end in _b64 for binary data", line)
 	}
 	in := input{rest: text, line: 1}
-	if !in.skip(whiteSpace) {
+	if !in.skipSpace() {
 		return errors.New("the request must be a JSON object")
 	}
 	object, err := in.readValue()
 	if err != nil {
 		return err
 	}
-	if in.skip(whiteSpace) {
+	if in.skipSpace() {
 		return fmt.Errorf("line %d: unexpected text after the request", in.line)
 	}
 	d := decoder{maxElements: maxElements}
@@ -47,9 +47,9 @@ func DecodeRequest(text []byte, fields any, maxElements int) error {
 
 // A decoder fills a struct from a user's object, by the rules in the package comment.
 //
-// Package json cannot do that alone: it keeps the last of two values, merges two arrays of objects, and
-// reports neither the line nor the index of a mistake. The decoder therefore walks objects and arrays
-// itself, and passes only the other values to package json.
+// No version of package json can do that alone: it either accepts or rejects every repeated field, also
+// in a user's own document, and it reports no line. The decoder therefore walks objects and arrays with
+// package jsontext, and passes only the other values to package json.
 type decoder struct {
 	maxElements    int  // of an array; 0 means no limit
 	ignoresUnknown bool // An unknown field is otherwise an error, because it could be a mistyped bound.
@@ -174,14 +174,13 @@ func (d *decoder) decodeArray(array value, path string, target reflect.Value) er
 }
 
 func decodeScalar(v value, path string, target reflect.Value) error {
-	if v.isString() {
-		if err := checkSurrogates(v.text); err != nil {
-			return v.errorf("%s: %w", path, err)
-		}
+	content, err := v.unquote()
+	if err != nil {
+		return v.errorf("%s has half of a surrogate pair, which UTF-8 cannot encode", path)
 	}
 	pointer := target.Addr().Interface()
 	if text, ok := pointer.(*string); ok && v.isString() {
-		*text = v.unquote()
+		*text = content
 		return nil
 	}
 	if json.Unmarshal(v.text, pointer) == nil {

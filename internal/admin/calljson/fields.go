@@ -1,12 +1,9 @@
 package calljson
 
 import (
-	"bytes"
 	"encoding/json"
-	"fmt"
 	"math/big"
 	"reflect"
-	"regexp"
 	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/base/integer"
@@ -26,28 +23,6 @@ func (n *nullable[T]) UnmarshalJSON(data []byte) error {
 
 // DescribeJSON implements Scalar.
 func (*nullable[T]) DescribeJSON() string { return describeType(reflect.TypeFor[T]()) }
-
-// jsonEscape matches an escape sequence. Its group matches half of a surrogate pair.
-var jsonEscape = regexp.MustCompile(`(?i)\\(?:ud[89ab]..\\ud[c-f]..|(ud[89a-f]..)|.)`)
-
-// checkSurrogates rejects a JSON text with half of a surrogate pair. Package json would replace that
-// with U+FFFD, so that different keys became the same one.
-func checkSurrogates(text []byte) error {
-	if !bytes.Contains(text, []byte(`\ud`)) && !bytes.Contains(text, []byte(`\uD`)) {
-		return nil
-	}
-	for {
-		match := jsonEscape.FindSubmatchIndex(text)
-		if match == nil {
-			return nil
-		}
-		start, end, isHalf := match[0], match[1], match[2] >= 0
-		if isHalf {
-			return fmt.Errorf("%s is half of a surrogate pair, which UTF-8 cannot encode", text[start:end])
-		}
-		text = text[end:]
-	}
-}
 
 // An Integer is an optional number of an add, as a flag or in JSON.
 type Integer struct{ Int *big.Int }

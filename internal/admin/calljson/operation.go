@@ -78,7 +78,7 @@ func findOmittedNulls(object value) opfield.Set {
 	for name, v := range object.members() {
 		field := opfield.Lookup([]byte(strings.ToLower(name)))
 		if field == opfield.Op {
-			kind = v.unquote()
+			kind, _ = v.unquote() // The decoder reports the error.
 		}
 		seen |= field
 	}
@@ -88,7 +88,7 @@ func findOmittedNulls(object value) opfield.Set {
 // ParseOperation parses one operation that a program has encoded. An error therefore names no line.
 func ParseOperation(text []byte) (client.BatchOp, error) {
 	in := input{rest: text, line: 1}
-	in.skip(whiteSpace)
+	in.skipSpace()
 	object, err := in.readValue()
 	if err != nil {
 		return client.BatchOp{}, err

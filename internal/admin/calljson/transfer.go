@@ -26,7 +26,7 @@ func ParseTransfers(text string) (*TransferFile, error) {
 		return nil, fmt.Errorf("line %d: the transfers are not valid UTF-8", line)
 	}
 	file := new(TransferFile)
-	for in.skip(whiteSpace) {
+	for in.skipSpace() {
 		object, err := in.readValue()
 		if err != nil {
 			return nil, err

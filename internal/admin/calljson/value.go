@@ -2,11 +2,15 @@ package calljson
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"iter"
+	"sync"
 	"unicode/utf8"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
 )
 
 const whiteSpace = " \t\r\n"
@@ -22,24 +26,62 @@ func (v value) isString() bool { return v.text[0] == '"' }
 func (v value) isArray() bool  { return v.text[0] == '[' }
 func (v value) isObject() bool { return v.text[0] == '{' }
 
-// unquote returns the content of a string, or "" for any other value.
-func (v value) unquote() (content string) {
+// unquote returns the content of a string, or "" for any other value. It fails for half of a surrogate
+// pair, whose replacement with U+FFFD would make different keys the same one.
+func (v value) unquote() (string, error) {
 	if !v.isString() {
-		return ""
+		return "", nil
 	}
 	if !bytes.ContainsRune(v.text, '\\') {
-		return string(v.text[1 : len(v.text)-1])
+		return string(v.text[1 : len(v.text)-1]), nil
 	}
-	_ = json.Unmarshal(v.text, &content) // The string is valid.
-	return content
+	content, err := jsontext.AppendUnquote(nil, v.text)
+	return string(content), err
+}
+
+// syntaxOnly accepts what a user's own document may contain: repeated names, and half of a surrogate pair.
+var syntaxOnly = json.JoinOptions(jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+
+// A scanner reads the tokens of a text without copying it.
+type scanner struct {
+	jsontext.Decoder
+	source bytes.Buffer
+}
+
+// scanners saves several allocations for each object.
+var scanners = sync.Pool{New: func() any { return new(scanner) }}
+
+// openScanner returns a scanner that the caller must close.
+func openScanner(text []byte) *scanner {
+	s := scanners.Get().(*scanner)
+	s.load(text)
+	return s
+}
+
+func (s *scanner) load(text []byte) {
+	s.source = *bytes.NewBuffer(text)
+	s.Reset(&s.source, syntaxOnly)
+}
+
+func (s *scanner) close() {
+	s.load(nil) // The pool must not keep a request alive.
+	scanners.Put(s)
 }
 
 // elements yields the elements of an array, or alternately the names and values of an object.
 func (v value) elements() iter.Seq[value] {
 	return func(yield func(value) bool) {
-		in := input{rest: v.text[1 : len(v.text)-1], line: v.line}
-		for in.skip(whiteSpace + ",:") {
-			if !yield(in.take(measureValue(in.rest))) {
+		s := openScanner(v.text)
+		defer s.close()
+		_, _ = s.ReadToken() // v is valid, so this is its bracket.
+
+		in := input{rest: v.text, line: v.line}
+		for s.PeekKind() != ']' && s.PeekKind() != '}' {
+			text, _ := s.ReadValue()
+			start := int(s.InputOffset()) - len(text)
+			consumed := len(v.text) - len(in.rest)
+			in.take(start - consumed) // separators and white space
+			if !yield(in.take(len(text))) {
 				return
 			}
 		}
@@ -52,39 +94,11 @@ func (v value) members() iter.Seq2[string, value] {
 		name, isName := "", true
 		for element := range v.elements() {
 			if isName {
-				name = element.unquote()
+				name, _ = element.unquote() // A name with U+FFFD matches no field.
 			} else if !yield(name, element) {
 				return
 			}
 			isName = !isName
-		}
-	}
-}
-
-// measureValue returns the length of the valid JSON value with which text starts.
-func measureValue(text []byte) int {
-	if first := text[0]; first != '"' && first != '[' && first != '{' {
-		if end := bytes.IndexAny(text, whiteSpace+","); end >= 0 {
-			return end
-		}
-		return len(text)
-	}
-	depth, isInString := 0, false
-	for i := 0; ; i++ {
-		switch c := text[i]; {
-		case c == '\\':
-			i++
-		case c == '"':
-			isInString = !isInString
-		case isInString:
-			// A bracket in a string is content.
-		case c == '[' || c == '{':
-			depth++
-		case c == ']' || c == '}':
-			depth--
-		}
-		if depth == 0 && !isInString {
-			return i + 1
 		}
 	}
 }
@@ -95,9 +109,9 @@ type input struct {
 	line int // on which rest starts
 }
 
-// skip consumes any of the given characters, and reports whether text remains.
-func (in *input) skip(characters string) bool {
-	in.take(len(in.rest) - len(bytes.TrimLeft(in.rest, characters)))
+// skipSpace consumes white space, and reports whether text remains.
+func (in *input) skipSpace() bool {
+	in.take(len(in.rest) - len(bytes.TrimLeft(in.rest, whiteSpace)))
 	return len(in.rest) > 0
 }
 
@@ -108,27 +122,25 @@ func (in *input) take(length int) value {
 	return v
 }
 
-// readValue checks the syntax of the value at the start of the input, and consumes that value. An error
-// names the value's first line, because the mistake may precede its symptom, as with a missing brace.
+// readValue checks the syntax of the value at the start of the input, and consumes that value. The
+// caller must skip white space first. An error names the value's first line, because the mistake may
+// precede its symptom, as with a missing brace.
 func (in *input) readValue() (value, error) {
-	decoder := json.NewDecoder(bytes.NewReader(in.rest))
-	err := decoder.Decode(new(skipped))
-	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-		at := max(syntax.Offset-1, 0)
-		accepted, rest := in.rest[:at], in.rest[at:]
-		mistake := &lineError{in.line + bytes.Count(accepted, []byte("\n")), describeSyntaxError(accepted, rest)}
-		return value{}, locateError(in.line, mistake)
+	s := openScanner(in.rest)
+	defer s.close()
+	text, err := s.ReadValue()
+	if err == nil {
+		return in.take(len(text)), nil
 	}
-	if err != nil {
+
+	syntax, ok := errors.AsType[*jsontext.SyntacticError](err)
+	if !ok || errors.Is(err, io.ErrUnexpectedEOF) {
 		return value{}, locateError(in.line, errUnfinished)
 	}
-	return in.take(int(decoder.InputOffset())), nil
+	accepted, rest := in.rest[:syntax.ByteOffset], in.rest[syntax.ByteOffset:]
+	mistake := &lineError{in.line + bytes.Count(accepted, []byte("\n")), describeSyntaxError(accepted, rest)}
+	return value{}, locateError(in.line, mistake)
 }
-
-// skipped accepts any JSON value, and takes no memory.
-type skipped struct{}
-
-func (*skipped) UnmarshalJSON([]byte) error { return nil }
 
 // findInvalidUTF8 returns the number of the first line that is not valid UTF-8, or 0.
 func findInvalidUTF8(text []byte) int {
