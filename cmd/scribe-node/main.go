@@ -68,7 +68,7 @@ func run(args, environ []string, stdout, stderr io.Writer) int {
 	case config.AskHealth, config.AskReady, config.AskLive, config.AwaitStoppable:
 		return runHealth(c, environ, stdout, stderr)
 	case config.CheckConfig:
-		_, tracingErr := readTracingSettings(c, environ)
+		_, tracingErr := readTracingSettings(c)
 		if err := cmp.Or(checkConfig(c), tracingErr); err != nil {
 			fmt.Fprintln(stderr, "scribe-node:", access.Redact(err.Error()))
 			return exitConfiguration
@@ -89,7 +89,7 @@ func run(args, environ []string, stdout, stderr io.Writer) int {
 	}
 	queued := newLogQueue(c.Log, stderr)
 	defer queued.Flush()
-	if err := run(c, environ, queued); err != nil {
+	if err := run(c, queued); err != nil {
 		fmt.Fprintln(queued, "scribe-node:", access.Redact(err.Error()))
 		if errors.As(err, new(*config.Error)) {
 			return exitConfiguration

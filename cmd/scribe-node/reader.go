@@ -19,7 +19,7 @@ import (
 // serveArchive serves a published archive over HTTP until a signal stops it. A reader is not a
 // cluster member and stores no ledger data. It caches object ranges in the configured directory or
 // a temporary one.
-func serveArchive(c config.Config, environ []string, stderr *logflow.Queue) error {
+func serveArchive(c config.Config, stderr *logflow.Queue) error {
 	logs, err := newLogging(c, stderr)
 	if err != nil {
 		return err
@@ -27,7 +27,7 @@ func serveArchive(c config.Config, environ []string, stderr *logflow.Queue) erro
 	defer logs.Close()
 	p := &process{config: c, logs: logs, stderr: stderr, slot: newSlot(0)}
 	defer p.setUp()()
-	if err = p.startTracing(environ); err != nil {
+	if err = p.startTracing(); err != nil {
 		return err
 	}
 	defer p.tracer.Close()

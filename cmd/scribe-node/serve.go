@@ -89,7 +89,7 @@ func (p *process) setUp() (undo func()) {
 }
 
 // serveNode runs a node until a signal stops it or it fails.
-func serveNode(c config.Config, environ []string, stderr *logflow.Queue) error {
+func serveNode(c config.Config, stderr *logflow.Queue) error {
 	if err := cmp.Or(checkNewLedger(c), checkLastCheckpointDir(c)); err != nil {
 		return err
 	}
@@ -104,7 +104,7 @@ func serveNode(c config.Config, environ []string, stderr *logflow.Queue) error {
 	defer logs.Close()
 	p := &process{config: c, logs: logs, stderr: stderr, slot: newSlot(c.Node.ID), policy: policy}
 	defer p.setUp()()
-	if err = p.startTracing(environ); err != nil {
+	if err = p.startTracing(); err != nil {
 		return err
 	}
 	defer p.tracer.Close()

@@ -6,17 +6,17 @@ import (
 )
 
 // readTracingSettings returns nil if tracing is off, and a *config.Error for a malformed variable.
-func readTracingSettings(c config.Config, environ []string) (*tracing.Settings, error) {
+func readTracingSettings(c config.Config) (*tracing.Settings, error) {
 	if !c.Tracing.Enabled {
 		// Platforms inject OTEL_* variables into every pod, with values that are meant for other programs.
 		return nil, nil
 	}
-	return tracing.ReadSettings(environ)
+	return tracing.ReadSettings()
 }
 
 // startTracing sets p.tracer if tracing is on.
-func (p *process) startTracing(environ []string) error {
-	settings, err := readTracingSettings(p.config, environ)
+func (p *process) startTracing() error {
+	settings, err := readTracingSettings(p.config)
 	if err != nil {
 		return err
 	}

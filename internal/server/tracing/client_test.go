@@ -2,8 +2,10 @@ package tracing
 
 import (
 	"crypto/tls"
+	"errors"
 	"math"
 	"net/http"
+	"net/url"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -19,7 +21,7 @@ import (
 
 func TestHeadersAndCompression(t *testing.T) {
 	collector := collectortest.Start(t, nil)
-	startExporter(t, collector.URL+"/otlp", "EXPORTER_OTLP_HEADERS=authorization=Basic%20a+b==, x-team = pay",
+	startExporter(t, collector.URL+"/otlp", "EXPORTER_OTLP_HEADERS=authorization=Basic%20a+b==, x-team = pay,",
 		"EXPORTER_OTLP_COMPRESSION=gzip").recordRequest()
 	collector.AwaitRequest(traceID)
 
@@ -31,6 +33,19 @@ func TestHeadersAndCompression(t *testing.T) {
 	}
 }
 
+func TestDefaultCollectorUsesPlainHTTP(t *testing.T) {
+	f := startExporter(t, "")
+	targets := make(chan string, 1)
+	f.client.transport.Proxy = func(r *http.Request) (*url.URL, error) {
+		targets <- r.URL.String()
+		return nil, errors.New("the test sends nothing")
+	}
+	f.recordRequest()
+	if target := <-targets; target != "http://localhost:4318/v1/traces" {
+		t.Errorf("got %s", target)
+	}
+}
+
 func respondWith(status int) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Location", "/elsewhere")
@@ -38,9 +53,15 @@ func respondWith(status int) http.HandlerFunc {
 	}
 }
 
+func respondWithGarbage(w http.ResponseWriter, _ *http.Request) {
+	w.Header().Set("Content-Type", "application/json")
+	_, _ = w.Write([]byte("hunter2"))
+}
+
 // rejectSpans responds with a partial success.
 func rejectSpans(n uint64) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/x-protobuf")
 		partial := protowire.AppendString([]byte{0x12}, "hunter2") // error_message
 		partial = protowire.AppendVarint(append(partial, 0x08), n) // rejected_spans
 		_, _ = w.Write(protowire.AppendBytes([]byte{0x0a}, partial))
@@ -64,12 +85,12 @@ func TestOnlyTemporaryFailuresAreRetried(t *testing.T) {
 		"500": {respondWith(500), 1, 2},
 
 		"success with text":   {respondWith(200), 1, 0},
+		"malformed response":  {respondWithGarbage, 1, 2},
 		"only a warning":      {rejectSpans(0), 1, 0},
 		"partial success":     {rejectSpans(1), 1, 1},
-		"impossible rejected": {rejectSpans(math.MaxUint64), 1, 2},
+		"impossible rejected": {rejectSpans(math.MaxInt64), 1, 2},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
 			collector := collectortest.Start(t, func(n int, w http.ResponseWriter, r *http.Request) {
 				if n == 1 {
 					c.first(w, r)
@@ -89,7 +110,6 @@ func TestOnlyTemporaryFailuresAreRetried(t *testing.T) {
 }
 
 func TestRetryAfterIsHonored(t *testing.T) {
-	t.Parallel()
 	collector := collectortest.Start(t, func(n int, w http.ResponseWriter, _ *http.Request) {
 		if n == 1 {
 			w.Header().Set("Retry-After", "1")
@@ -119,8 +139,7 @@ func TestCloseEndsTheWaitForRetryAfter(t *testing.T) {
 
 func TestFailuresAreLoggedOnceWithoutTheURL(t *testing.T) {
 	collector := collectortest.Start(t, collectortest.Stall)
-	endpoint := strings.Replace(collector.URL, "://", "://hunter2:hunter2@", 1) + "/hunter2?token=hunter2"
-	f := startExporter(t, endpoint, "EXPORTER_OTLP_TIMEOUT=20")
+	f := startExporter(t, collector.URL+"/hunter2", "EXPORTER_OTLP_TIMEOUT=20")
 	f.recordRequest()
 	f.recordRequest()
 	f.awaitOutcomes(0, 4, 0)

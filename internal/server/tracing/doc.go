@@ -4,9 +4,9 @@
 // in package timeline, and its spans are created from that record when it has ended. Wrapping the
 // handler in otelhttp instead would export URLs, which contain keys.
 //
-// The SDK batches the spans and converts them to protobufs. The HTTP client is this package's, because
-// the SDK's links gRPC, which would add 19 MB to the node. For the same reason, never import
-// go.opentelemetry.io/proto/otlp/collector.
+// The SDK batches the spans, and otlptracehttp sends them. Both read their own OTEL_* variables, after
+// [ReadSettings] has rejected malformed ones. The exporter links gRPC, so only scribe-node may import
+// this package.
 //
 // # Invariants
 //

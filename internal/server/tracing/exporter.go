@@ -9,9 +9,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/go-logr/logr"
 	"github.com/prometheus/client_golang/prometheus"
+	"go.opentelemetry.io/otel"
 	"go.opentelemetry.io/otel/attribute"
-	"go.opentelemetry.io/otel/exporters/otlp/otlptrace"
 	"go.opentelemetry.io/otel/propagation"
 	"go.opentelemetry.io/otel/sdk/resource"
 	sdktrace "go.opentelemetry.io/otel/sdk/trace"
@@ -45,22 +46,26 @@ type Exporter struct {
 }
 
 // Start returns a running Exporter, which the caller must close. It does not contact the collector.
+// The SDK reads the variables that s lacks.
 func Start(s *Settings, o Options) *Exporter {
+	// The SDK would print values past the node's logger. ReadSettings and client report the same problems.
+	otel.SetLogger(logr.Discard())
+	otel.SetErrorHandler(otel.ErrorHandlerFunc(func(error) {}))
+
 	// The backlog includes the batch that is being filled or sent.
 	backlog := newBacklog(s.queueSize+s.batchSize, o.Registerer)
-	client := newClient(s, backlog, o)
+	client := newClient(s, backlog, o.Logger)
 
-	attrs := []attribute.KeyValue{attribute.String("service.name", "scribe"), attribute.String("service.version", o.Version)}
+	defaults := resource.NewSchemaless(attribute.String("service.name", "scribe"), attribute.String("service.version", o.Version))
+	service, _ := resource.Merge(defaults, resource.Environment()) // Only two schemas can conflict.
 	provider := sdktrace.NewTracerProvider(
 		sdktrace.WithSampler(sdktrace.AlwaysSample()), // Sample has decided already
-		sdktrace.WithResource(resource.NewSchemaless(append(attrs, s.resource...)...)),
-		sdktrace.WithBatcher(otlptrace.NewUnstarted(client),
+		sdktrace.WithResource(service),
+		sdktrace.WithBatcher(client,
 			sdktrace.WithMaxQueueSize(backlog.limit), // so that the SDK never drops a span without a count
-			sdktrace.WithMaxExportBatchSize(s.batchSize),
-			sdktrace.WithBatchTimeout(s.batchDelay),
-			sdktrace.WithExportTimeout(s.timeout)))
+			sdktrace.WithMaxExportBatchSize(s.batchSize)))
 
-	o.Logger.Info("exporting traces", "collector", client.collector, "sampler", s.sampler.Description())
+	o.Logger.Info("exporting traces", "collector", s.collector, "sampler", s.sampler.Description())
 	return &Exporter{sampler: s.sampler, provider: provider, tracer: provider.Tracer("github.com/scribe-ledger/scribe"),
 		backlog: backlog, client: client, closed: make(chan struct{})}
 }
@@ -108,8 +113,8 @@ func newTraceID() (id trace.TraceID) {
 	return id
 }
 
-// BeginClose starts to send the remaining spans, without retries. Later spans are lost. It does nothing
-// if e is nil or is closing already.
+// BeginClose starts to send the remaining spans. Later spans are lost. It does nothing if e is nil or
+// is closing already.
 func (e *Exporter) BeginClose() {
 	if e != nil {
 		e.closeOnce.Do(func() { go e.flush() })
@@ -127,11 +132,10 @@ func (e *Exporter) Close() {
 func (e *Exporter) flush() {
 	defer close(e.closed)
 	defer e.client.abort()
-	e.client.stopRetries()
 
 	ctx, cancel := context.WithTimeout(context.Background(), flushTimeout)
 	defer cancel()
 	if e.provider.Shutdown(ctx) != nil {
-		e.client.logger.Warn("dropped the last spans, because the trace collector is too slow", "collector", e.client.collector)
+		e.client.logger.Warn("dropped the last spans, because the trace collector is too slow", "collector", e.client.settings.collector)
 	}
 }

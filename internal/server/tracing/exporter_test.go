@@ -30,10 +30,11 @@ type fixture struct {
 }
 
 // startExporter returns an exporter that sends every two spans to endpoint. Each of more is a list for
-// environOf, and overrides those defaults.
+// setVariables, and overrides those defaults.
 func startExporter(t *testing.T, endpoint string, more ...string) *fixture {
 	defaults := "EXPORTER_OTLP_ENDPOINT=" + endpoint + "|BSP_MAX_EXPORT_BATCH_SIZE=2|BSP_SCHEDULE_DELAY=3600000"
-	settings, err := ReadSettings(environOf(strings.Join(append(more, defaults), "|")))
+	setVariables(t, strings.Join(append([]string{defaults}, more...), "|"))
+	settings, err := ReadSettings()
 	testkit.NoError(t, err)
 
 	f := &fixture{t: t}
@@ -63,7 +64,7 @@ func (f *fixture) awaitOutcomes(exported, failed, dropped float64) {
 
 func TestSpansOfARequest(t *testing.T) {
 	collector := collectortest.Start(t, nil)
-	f := startExporter(t, collector.URL, "RESOURCE_ATTRIBUTES=service.name=a,site=New%20York|SERVICE_NAME=ledger")
+	f := startExporter(t, collector.URL, "RESOURCE_ATTRIBUTES=service.name=a,site=New%20York,|SERVICE_NAME=ledger")
 	f.SetNodeID(7)
 	r := newRequest()
 	r.Status, r.Code, r.OmittedWaits = 503, "overloaded", 5

@@ -2,6 +2,7 @@ package tracing
 
 import (
 	"errors"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -10,12 +11,20 @@ import (
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
-// environOf returns the variables of a list such as "A=1|B=2", whose names lack the prefix OTEL_.
-func environOf(list string) (environ []string) {
-	for variable := range strings.SplitSeq(list, "|") {
-		environ = append(environ, "OTEL_"+variable)
+// setVariables sets the variables of a list such as "A=1|B=2", whose names lack the prefix OTEL_, and
+// clears the other OTEL_* variables. It returns the name of the last one.
+func setVariables(t *testing.T, list string) (last string) {
+	for _, variable := range os.Environ() {
+		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "OTEL_") {
+			t.Setenv(name, "")
+		}
 	}
-	return environ
+	for variable := range strings.SplitSeq(list, "|") {
+		name, value, _ := strings.Cut("OTEL_"+variable, "=")
+		t.Setenv(name, value)
+		last = name
+	}
+	return last
 }
 
 func TestMalformedVariableIsNamedButNotQuoted(t *testing.T) {
@@ -24,11 +33,13 @@ func TestMalformedVariableIsNamedButNotQuoted(t *testing.T) {
 		"SDK_DISABLED=hunter2",
 		"TRACES_EXPORTER=hunter2",
 		"EXPORTER_OTLP_PROTOCOL=grpc",
-		"EXPORTER_OTLP_PROTOCOL=http/protobuf|EXPORTER_OTLP_TRACES_PROTOCOL=http/json",
+		"EXPORTER_OTLP_PROTOCOL=http/protobuf|EXPORTER_OTLP_TRACES_PROTOCOL=grpc",
 		"EXPORTER_OTLP_ENDPOINT=hunter2:4318",
 		"EXPORTER_OTLP_ENDPOINT=http://",
 		"EXPORTER_OTLP_ENDPOINT=http://127.0.0.1:65536",
 		"EXPORTER_OTLP_TRACES_ENDPOINT=http://ann:hunter2@127.0.0.1/%zz",
+		"EXPORTER_OTLP_ENDPOINT=http://ann:hunter2@127.0.0.1",
+		"EXPORTER_OTLP_ENDPOINT=http://127.0.0.1/?token=hunter2",
 		"EXPORTER_OTLP_HEADERS=Authorization: Bearer hunter2",
 		"EXPORTER_OTLP_HEADERS=Authorization: Basic hunter2==",
 		"EXPORTER_OTLP_HEADERS=a=1,=hunter2",
@@ -53,13 +64,12 @@ func TestMalformedVariableIsNamedButNotQuoted(t *testing.T) {
 		"BSP_EXPORT_TIMEOUT=hunter2",
 		"BSP_MAX_QUEUE_SIZE=0",
 		"BSP_MAX_QUEUE_SIZE=1048577",
-		"BSP_MAX_QUEUE_SIZE=10|BSP_MAX_EXPORT_BATCH_SIZE=11",
+		"BSP_MAX_EXPORT_BATCH_SIZE=0",
 		"ATTRIBUTE_COUNT_LIMIT=hunter2",
 		"SPAN_ATTRIBUTE_VALUE_LENGTH_LIMIT=-2",
 	} {
-		environ := environOf(list)
-		name, _, _ := strings.Cut(environ[len(environ)-1], "=")
-		s, err := ReadSettings(environ)
+		name := setVariables(t, list)
+		s, err := ReadSettings()
 		problem, ok := errors.AsType[*config.Error](err)
 		if s != nil || !ok || problem.Key != name || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%q: got %v", list, err)
@@ -75,16 +85,18 @@ func TestValidVariables(t *testing.T) {
 		"EXPORTER_OTLP_PROTOCOL=grpc|EXPORTER_OTLP_TRACES_PROTOCOL=http/protobuf": func(s *Settings) bool { return s != nil },
 		"TRACES_SAMPLER_ARG=0|RESOURCE_ATTRIBUTES=a=|ATTRIBUTE_COUNT_LIMIT=0":     func(s *Settings) bool { return s != nil },
 
-		"EXPORTER_OTLP_ENDPOINT=":                                            hasEndpoint("http://localhost:4318/v1/traces"),
-		"EXPORTER_OTLP_ENDPOINT=https://[::1]:65535/a/":                      hasEndpoint("https://[::1]:65535/a/v1/traces"),
-		"EXPORTER_OTLP_ENDPOINT=?|EXPORTER_OTLP_TRACES_ENDPOINT=http://c/in": hasEndpoint("http://c/in"),
+		"EXPORTER_OTLP_PROTOCOL=http/json": func(s *Settings) bool { return s != nil },
 
-		"EXPORTER_OTLP_TIMEOUT=3600000|BSP_EXPORT_TIMEOUT=1":           func(s *Settings) bool { return s.timeout == time.Millisecond },
+		"EXPORTER_OTLP_ENDPOINT=":                                            hasCollector("http://localhost:4318"),
+		"EXPORTER_OTLP_ENDPOINT=https://[::1]:65535/a/":                      hasCollector("https://[::1]:65535"),
+		"EXPORTER_OTLP_ENDPOINT=?|EXPORTER_OTLP_TRACES_ENDPOINT=http://c/in": hasCollector("http://c"),
+
 		"EXPORTER_OTLP_TIMEOUT=2000":                                   func(s *Settings) bool { return s.timeout == 2*time.Second },
-		"BSP_MAX_QUEUE_SIZE=10":                                        func(s *Settings) bool { return s.batchSize == 10 },
+		"BSP_MAX_QUEUE_SIZE=10|BSP_MAX_EXPORT_BATCH_SIZE=11":           func(s *Settings) bool { return s.batchSize == 10 },
 		"BSP_MAX_QUEUE_SIZE=1048576|BSP_MAX_EXPORT_BATCH_SIZE=1048576": func(s *Settings) bool { return s.batchSize == 1<<20 },
 	} {
-		s, err := ReadSettings(environOf(list))
+		setVariables(t, list)
+		s, err := ReadSettings()
 		testkit.NoError(t, err)
 		if !holds(s) {
 			t.Errorf("%q: got %+v", list, s)
@@ -92,6 +104,6 @@ func TestValidVariables(t *testing.T) {
 	}
 }
 
-func hasEndpoint(want string) func(*Settings) bool {
-	return func(s *Settings) bool { return s.endpoint.String() == want }
+func hasCollector(want string) func(*Settings) bool {
+	return func(s *Settings) bool { return s.collector == want }
 }

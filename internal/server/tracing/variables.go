@@ -3,6 +3,8 @@ package tracing
 import (
 	"fmt"
 	"net/url"
+	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,20 +16,9 @@ import (
 
 // variables reads the environment, and keeps the first error. An empty variable counts as unset. No
 // error quotes a value, because a secret can be pasted into any variable.
-type variables struct {
-	environ []string
-	err     error
-}
+type variables struct{ err error }
 
-// get returns the value of a variable. If it is set twice, the first counts, as for os.Getenv.
-func (v *variables) get(name string) string {
-	for _, entry := range v.environ {
-		if value, ok := strings.CutPrefix(entry, name+"="); ok {
-			return strings.TrimSpace(value)
-		}
-	}
-	return ""
-}
+func getenv(name string) string { return strings.TrimSpace(os.Getenv(name)) }
 
 // reject records the problem of a variable, unless an earlier one has been recorded.
 func (v *variables) reject(name, format string, args ...any) {
@@ -38,9 +29,9 @@ func (v *variables) reject(name, format string, args ...any) {
 
 // exporterName returns the name of the variable that holds a setting of the exporter: the one for
 // traces if it is set, and otherwise the one for all signals.
-func (v *variables) exporterName(setting string) string {
+func exporterName(setting string) string {
 	forTraces := "OTEL_EXPORTER_OTLP_TRACES_" + setting
-	if v.get(forTraces) != "" {
+	if getenv(forTraces) != "" {
 		return forTraces
 	}
 	return "OTEL_EXPORTER_OTLP_" + setting
@@ -48,7 +39,7 @@ func (v *variables) exporterName(setting string) string {
 
 // readChoice returns one of choices, whatever its case. The first one is the default.
 func (v *variables) readChoice(name string, choices ...string) string {
-	value := strings.ToLower(v.get(name))
+	value := strings.ToLower(getenv(name))
 	if slices.Contains(choices, value) {
 		return value
 	}
@@ -60,7 +51,7 @@ func (v *variables) readChoice(name string, choices ...string) string {
 
 // readInt returns a number between least and most. unit is the plural of what it counts.
 func (v *variables) readInt(name, unit string, byDefault, least, most int) int {
-	value := v.get(name)
+	value := getenv(name)
 	if value == "" {
 		return byDefault
 	}
@@ -78,34 +69,17 @@ func (v *variables) readMillis(name string, byDefault time.Duration) time.Durati
 	return time.Duration(n) * time.Millisecond
 }
 
-type pair struct{ name, value string }
-
-// readPairs returns the items of a list such as "a=1,b=two%20words".
-func (v *variables) readPairs(name string) []pair {
-	list := v.get(name)
-	if list == "" {
-		return nil
-	}
-
-	var pairs []pair
-	for i, item := range strings.Split(list, ",") {
-		key, encoded, hasValue := strings.Cut(item, "=")
-		key = strings.TrimSpace(key)
-		if !hasValue || key == "" {
-			v.reject(name, "item %d is not name=value; separate items with commas, and write a comma in a value as %%2C", i+1)
-			return nil
+// checkList checks each item of a list such as "a=1,b=two%20words". An empty item is allowed.
+func (v *variables) checkList(name string, valid *regexp.Regexp) {
+	for i, item := range strings.Split(getenv(name), ",") {
+		item = strings.TrimSpace(item)
+		if item != "" && !valid.MatchString(item) {
+			v.reject(name, "item %d is not name=value; separate items with commas, write a comma in a value as %%2C and "+
+				"a percent sign as %%25, and omit control characters", i+1)
 		}
-		value, err := url.PathUnescape(strings.TrimSpace(encoded))
-		if err != nil {
-			v.reject(name, "item %d has invalid percent-encoding; write a percent sign as %%25", i+1)
-			return nil
-		}
-		if !utf8.ValidString(key) || !utf8.ValidString(value) {
-			// A protobuf with such a string cannot be encoded, so every export would fail.
+		// A protobuf with other text cannot be encoded, so every export would fail.
+		if decoded, _ := url.PathUnescape(item); !utf8.ValidString(decoded) {
 			v.reject(name, "item %d must be UTF-8 text", i+1)
-			return nil
 		}
-		pairs = append(pairs, pair{key, value})
 	}
-	return pairs
 }

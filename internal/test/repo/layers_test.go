@@ -126,7 +126,7 @@ var layers = []map[string]string{
 		"internal/storage/objopen":     "config folder objstore reload s3store vfs",
 		"ledger": `access checklist command condition erasure hashindex index integer keyfilter keyindex manifest memtable merkle
 			metricset quota segfile sign sstable stateproof system tally thintail threshold timeline tlog vfs`,
-		"internal/server/tracing": "backoff certs config dial timeline",
+		"internal/server/tracing": "certs config dial timeline",
 		"ledger/nodeapi":          "client condition identity merkle objstore",
 	},
 	{
@@ -298,13 +298,14 @@ func TestFileAccessGoesThroughVFS(t *testing.T) {
 		"cmd", "client", "httpapi", "internal/admin", "internal/security/certs",
 		"internal/base/httppool", "internal/base/reload", "internal/base/userfile", "internal/storage/objopen", "internal/storage/readonly",
 		"internal/cluster/discovery/finder_udp.go", "internal/cluster/discovery/sockopt_unix.go",
-		"embedded/open.go",                   // reads the memory limit
-		"internal/server/config/readfile.go", // the configuration may be a pipe
-		"internal/server/wiring/signing.go",  // corrects the mode of the key file
-		"internal/security/masterkey",        // reads a file, which may be a pipe, or runs a command
-		"internal/security/trust/hashes.go",  // a client's hints, which several processes append to
-		"internal/server/admission/idle.go",  // a pipe that only wakes the network poller
-		"internal/base/readlog/file.go",      // a log, which other tools rename and delete
+		"embedded/open.go",                     // reads the memory limit
+		"internal/server/config/readfile.go",   // the configuration may be a pipe
+		"internal/server/wiring/signing.go",    // corrects the mode of the key file
+		"internal/security/masterkey",          // reads a file, which may be a pipe, or runs a command
+		"internal/security/trust/hashes.go",    // a client's hints, which several processes append to
+		"internal/server/admission/idle.go",    // a pipe that only wakes the network poller
+		"internal/base/readlog/file.go",        // a log, which other tools rename and delete
+		"internal/server/tracing/variables.go", // reads the environment, as the SDK does
 		// These identify the machine and the data directory's inode.
 		"internal/server/wiring/location.go", "internal/server/wiring/fileid_unix.go",
 	}
@@ -348,12 +349,18 @@ func TestOnlyLakeImportsParquet(t *testing.T) {
 	}
 }
 
-// TestOnlyTracingImportsOpenTelemetry is like TestOnlyXLSXImportsExcelize.
+// TestOnlyTracingImportsOpenTelemetry is like TestOnlyXLSXImportsExcelize. The exporter links gRPC, which
+// would slow the build of every test that imported package tracing.
 func TestOnlyTracingImportsOpenTelemetry(t *testing.T) {
+	const tracing = "internal/server/tracing"
 	for _, f := range sourceFiles(t) {
 		for _, imp := range f.imports {
-			if strings.HasPrefix(imp, "go.opentelemetry.io/") && f.pkg != "internal/server/tracing" {
+			isLibrary := strings.HasPrefix(imp, "go.opentelemetry.io/") || strings.HasPrefix(imp, "google.golang.org/grpc")
+			if isLibrary && f.pkg != tracing {
 				t.Errorf("%s imports %s, which only package tracing may import", f.name, imp)
+			}
+			if strings.HasSuffix(imp, "/"+tracing) && f.pkg != "cmd/scribe-node" {
+				t.Errorf("%s imports package tracing, which only scribe-node may import", f.name)
 			}
 		}
 	}
