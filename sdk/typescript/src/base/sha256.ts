@@ -1,5 +1,6 @@
 // SHA-256 (FIPS 180-4). WebCrypto cannot hash a stream, and each of its asynchronous digests takes
-// many times longer than hashing a Merkle node here.
+// many times longer than hashing a Merkle node here. @noble/hashes would add 4.8 kB to the evidence
+// page, which exceeds that page's limit, and the package installs without a registry.
 
 import { type ByteString, toByteString, toHex } from "./bytes.js";
 
