@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"reflect"
 	"strings"
 
 	"github.com/go-json-experiment/json"
@@ -116,7 +117,7 @@ func describeJSONError(err error) error {
 	if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
 		at, cause = syntax.JSONPointer, syntax.Err
 	} else if meaning, ok := errors.AsType[*json.SemanticError](err); ok {
-		at, cause = meaning.JSONPointer, errors.New("the value has the wrong type or range")
+		at, cause = meaning.JSONPointer, fmt.Errorf("expected %s", describeType(meaning.GoType))
 	} else {
 		return err
 	}
@@ -125,4 +126,22 @@ func describeJSONError(err error) error {
 		return fmt.Errorf("unknown or duplicate field %.40q", at.LastToken())
 	}
 	return fmt.Errorf("invalid JSON at %.80q: %w", at, cause)
+}
+
+// describeType returns the JSON that a field of type t requires. t may be nil.
+func describeType(t reflect.Type) string {
+	if t == nil {
+		return "another value"
+	}
+	switch t.Kind() {
+	case reflect.Uint64:
+		return "an unsigned 64-bit integer"
+	case reflect.Bool:
+		return "true or false"
+	case reflect.String:
+		return "a string"
+	case reflect.Slice:
+		return "an array"
+	}
+	return "an object"
 }
