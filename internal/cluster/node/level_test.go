@@ -27,12 +27,17 @@ func newOlderCluster(t *testing.T, size int) *nodetest.Cluster {
 	c := nodetest.NewCluster(t, size, nil)
 	for _, m := range c.Machines {
 		c.Kill(m.ID)
-		id := readIdentity(c, m)
-		id.Format = identity.FormatOf(0)
-		testkit.NoError(t, id.Write(m.FS, m.Options.Dir))
+		markAsOlder(c, m)
 		c.Restart(m.ID)
 	}
 	return c
+}
+
+// markAsOlder gives the directory of a stopped node the format of level 0.
+func markAsOlder(c *nodetest.Cluster, m *nodetest.Machine) {
+	id := readIdentity(c, m)
+	id.Format = identity.FormatOf(0)
+	testkit.NoError(c.T, id.Write(m.FS, m.Options.Dir))
 }
 
 func readIdentity(c *nodetest.Cluster, m *nodetest.Machine) *identity.Record {

@@ -47,8 +47,8 @@ func TestRecoverSingleSurvivor(t *testing.T) {
 		t.Errorf("%d entries, root %v, %q, newest %v, lost %v, of %d entries with root %v", s.Entries, s.Root, s.Unread, s.Newest,
 			r.Plan.Lost, size, root)
 	}
-	if id, err := identity.Read(c.Member(1).FS, "data"); err != nil || id.Format != identity.FormatOf(1) {
-		t.Errorf("%+v, %v: an older version would treat the directory as corrupt", id, err)
+	if id, err := identity.Read(c.Member(1).FS, "data"); err != nil || id.Format != identity.FormatOf(identity.Level) {
+		t.Errorf("%+v, %v: the recovery has changed the format", id, err)
 	}
 	old := c.Member(2)
 	c.Restart(1)

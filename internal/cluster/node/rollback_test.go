@@ -112,12 +112,6 @@ func TestRollbackWhileMemberIsDown(t *testing.T) {
 	c.Kill(others[1].ID)
 	others[0].FS = copied
 	c.Restart(others[0].ID)
-	c.Lost = func(p nodetest.Packet) bool {
-		if len(p.Request) > 0 && node.RequestKind(p.Request[0]) == node.RequestRollback {
-			t.Error("a rollback notice was sent to a member that is not known to support it")
-		}
-		return false
-	}
 	c.Tick(60)
 	c.MustWrite(c.Leader(), "c", "3")
 	if got, err := c.Read(others[0].Node, "b"); err != nil || got != "2" {

@@ -35,15 +35,9 @@ func installWithoutSpaceFor(c *nodetest.Cluster, file string) {
 	c.AwaitEqualLedgers()
 }
 
-// newLaggingUpgradedCluster is like newLaggingCluster, but also raises the feature level while node
-// 3 is down.
-func newLaggingUpgradedCluster(t *testing.T) *nodetest.Cluster {
-	c, _ := newLaggingCluster(t)
-	return c
-}
-
 func TestSnapshotWaitsForLevelMarker(t *testing.T) {
-	c := newLaggingUpgradedCluster(t)
+	c, _ := newLaggingCluster(t)
+	markAsOlder(c, c.Member(3))
 	c.FillSegments(2)
 	installWithoutSpaceFor(c, identity.FileName)
 	if id, err := identity.Read(c.Member(3).FS, "data"); err != nil || id.Format != identity.FormatOf(identity.Level) {
@@ -54,7 +48,7 @@ func TestSnapshotWaitsForLevelMarker(t *testing.T) {
 // TestSnapshotWaitsForKeyMarker checks that the marker is written before the installation. In the
 // other order, a crash between the two would lose the marker permanently.
 func TestSnapshotWaitsForKeyMarker(t *testing.T) {
-	c := newLaggingUpgradedCluster(t)
+	c, _ := newLaggingCluster(t)
 	lead := c.Leader()
 	mustAddKey(c, lead, "", "root", access.Admin)
 	for keyed := lead.Driver().LogReader().LastIndex(); lead.Driver().LogReader().FirstIndex() <= keyed; c.Tick(1) {
