@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -44,6 +45,10 @@ func (n *Node) openOwners() {
 		Place: o.Location.Host, FS: o.FS, Dir: o.Dir, Now: o.Now, Logger: o.Logger, IsManual: o.Manual, Role: n.ownerRole,
 		Members: func() (instances []uint64) {
 			for _, m := range n.status.Load().Members.Members {
+				if m.ID == o.NodeID {
+					// The first record can precede this member's introduction, which records its instance.
+					m.Instance = cmp.Or(m.Instance, n.Instance())
+				}
 				instances = append(instances, m.Instance)
 			}
 			return instances
