@@ -33,7 +33,7 @@ func TestBrokenIsReported(t *testing.T) {
 	introduce(a, b)
 	testkit.Await(t, "they are connected", func() bool {
 		st := a.Peers()[0]
-		return st.Connected && st.Bulk && st.Inbound == 2
+		return st.Connected && st.Bulk && st.Inbound == len(classes)
 	})
 	before := notifications.Load()
 	closeAll(b)

@@ -195,12 +195,12 @@ func TestLargeFrames(t *testing.T) {
 		m.Kind, m.Index = raft.MsgAppend, 7
 		m.Entries = []raft.Entry{{Index: 8, Term: 1, Kind: raft.EntryNormal, Data: data[:n]}}
 		a.Send(m)
-		if !a.SendRequest(2, data[:n]) {
-			t.Fatalf("a request of %d bytes is not taken", n)
-		}
 		g := b.inbox.next(t)
 		if len(g.message.Entries) != 1 || sum(g.message.Entries[0].Data) != sum(data[:n]) {
 			t.Fatalf("an entry of %d bytes arrived as %d entries", n, len(g.message.Entries))
+		}
+		if !a.SendRequest(2, data[:n]) {
+			t.Fatalf("a request of %d bytes is not taken", n)
 		}
 		if g = b.inbox.next(t); sum(g.payload) != sum(data[:n]) {
 			t.Fatalf("a request of %d bytes arrived as another one of %d", n, len(g.payload))

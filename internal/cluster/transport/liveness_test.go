@@ -219,7 +219,7 @@ func TestMembersForgetEachOther(t *testing.T) {
 	introduce(a, b)
 	all := func(n *testNode) bool {
 		s := n.Peers()
-		return len(s) == 1 && s[0].Connected && s[0].Bulk && s[0].Inbound == 2
+		return len(s) == 1 && s[0].Connected && s[0].Bulk && s[0].Inbound == len(classes)
 	}
 	testkit.Await(t, "they are connected", func() bool { return all(a) && all(b) })
 	a.SetPeers(nil)

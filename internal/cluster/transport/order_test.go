@@ -34,7 +34,7 @@ func (c *cutter) dial(ctx context.Context, addr string) (net.Conn, error) {
 func (c *cutter) next(hello []byte) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if Class(hello[10]) == Bulk || len(c.budget) == 0 {
+	if Class(hello[10]) != Messages || len(c.budget) == 0 {
 		return math.MaxInt
 	}
 	n := c.budget[0]

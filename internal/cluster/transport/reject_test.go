@@ -168,7 +168,7 @@ func TestDialerValidatesReply(t *testing.T) {
 			_ = conn.Close()
 		}
 		testkit.Await(t, tc.name+" is counted", func() bool {
-			return metric(t, reg, "refused_total", "reason="+tc.want.String()) == 2
+			return metric(t, reg, "refused_total", "reason="+tc.want.String()) == float64(len(classes))
 		})
 	}
 }
