@@ -172,7 +172,7 @@ func coldTierMutations() []Mutation {
 			Tests: []string{"./tier/archive"}, SkipSim: noArchiveCopy},
 		{Bug: 77, Name: "copied-backwards", What: "an older archive is copied over a newer one",
 			Edits: []Edit{{File: "tier/archive/copy.go", In: "func (c *copier) readTarget(",
-				Old: "now != *latest && now.Version >= latest.Version", New: "false"}},
+				Old: "!canReplace(latest, &now)", New: "false"}},
 			Tests: []string{"./tier/archive"}, SkipSim: noArchiveCopy},
 		{Bug: 68, Name: "segments-are-nothing", What: "a directory with segments but no identity is treated as new",
 			Edits: []Edit{{File: "internal/cluster/identity/remains.go", In: "func FindRemains(",

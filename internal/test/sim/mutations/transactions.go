@@ -20,7 +20,7 @@ func transactionMutations() []Mutation {
 		mutation(123, "check-skips-sealed-entries", "checks miss the entries that were sealed after their lookups",
 			evaluate, "if size < a.active.First() {\n\t\treturn ErrStaleLookups", "if size < a.active.First() {\n\t\tsize = a.active.First()"),
 		{Bug: 123, Name: "range-lookup-skips-deletes", What: "the lookup of a range check skips blocks that have only tombstones",
-			Edits: []Edit{{File: "ledger/write_checks.go", In: "func (v *view) findChange(", Old: "allDeletes: true", New: "allDeletes: false"}},
+			Edits: []Edit{{File: "ledger/write_checks.go", In: "func (v *view) findChange(", Old: "AllDeletes: true", New: "AllDeletes: false"}},
 			Tests: []string{"./ledger"}, SkipSim: noTransactions},
 		{Bug: 124, Name: "batch-ignores-position", What: "a batch is judged by seqs that a restore has reassigned",
 			Edits: []Edit{{File: "httpapi/kv.go", In: "func (h kvHandler) commitCommand(",
