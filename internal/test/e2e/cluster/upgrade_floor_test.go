@@ -10,6 +10,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 // These tests start from the release in -older, which must be below the floor. `make upgrade` runs them.
@@ -48,9 +49,12 @@ func (c *floorCluster) tryEarly(cause string) {
 	c.early.Start()
 	logged := c.early.AwaitLine(cause)
 	c.traffic.AwaitAck(time.Now().Add(time.Second))
-	readiness := c.early.Get("/readyz").WantStatus(503).Body
-	rejection := c.early.Do("PUT", "/v1/kv/early", []byte("v")).WantStatus(503).Body
-	for _, text := range []string{logged, string(readiness), string(rejection)} {
+	rejection := func(method, path string) string {
+		response, err := c.early.Try(e2e.PlainClient(), method, path, nil)
+		testkit.NoError(c.T, err)
+		return string(response.WantStatus(503).Body)
+	}
+	for _, text := range []string{logged, rejection("GET", "/readyz"), rejection("GET", "/v1/kv/k"), rejection("PUT", "/v1/kv/k")} {
 		if !strings.Contains(text, "0.9.0 and run scribe upgrade confirm") || !strings.Contains(text, "stop all members") {
 			c.T.Errorf("a remedy is missing: %s", text)
 		}
