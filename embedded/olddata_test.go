@@ -22,7 +22,7 @@ func TestOpenRaisesOlderDirectoryToFloor(t *testing.T) {
 	if status, err := c.Status(t.Context()); err != nil || status.Level != identity.Floor {
 		t.Fatalf("got %+v, %v", status, err)
 	}
-	if v, err := c.Get(t.Context(), "once/5", client.GetOptions{}); err != nil || !v.Proven.Signed {
+	if v, err := c.Get(t.Context(), "once/5", client.GetOptions{}); err != nil || string(v.Data) != "once" || v.Proven.Guarantee != client.Current {
 		t.Errorf("got %+v, %v", v, err)
 	}
 }

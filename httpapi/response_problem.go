@@ -210,8 +210,6 @@ func classifyError(err error, write bool) *problem {
 				"GET /v1/idempotency/<key> or scribe outcome shows its entries"}
 	case errors.Is(err, command.ErrTooManyRows):
 		return &problem{status: http.StatusRequestEntityTooLarge, code: codeBatchTooLarge, detail: err.Error()}
-	case errors.Is(err, command.ErrAddUnsupported):
-		return badRequest(err.Error())
 	case errors.Is(err, ledger.ErrAnonymous):
 		return unauthenticated("the ledger became protected after this request was sent, and now requires an access key; nothing was written")
 	case errors.Is(err, ledger.ErrReserved):

@@ -293,9 +293,7 @@ func (n *nodeConditions) problems() []condition.Report {
 	for _, d := range s.Damaged {
 		add(cmp.Or(d.Code, condition.Corrupt), d.What+" of segment "+d.Segment+": "+d.Problem)
 	}
-	if !n.signing.AwaitsUpgrade {
-		add(condition.NotSigned, n.signing.Problem)
-	}
+	add(condition.NotSigned, n.signing.Problem)
 	add(n.access.Client.Code, n.access.Client.Problem)
 	add(n.access.Cluster.Code, n.access.Cluster.Problem)
 	add(condition.KeyStoreAtRisk, s.KeyStoreRisk)

@@ -68,9 +68,6 @@ func TestStatusFollowsConditions(t *testing.T) {
 			m.status.Damaged = []nodeapi.Damage{{What: "object", Problem: "p", Code: condition.Corrupt}}
 		}, condition.Corrupt},
 		"signing stalled": {func(m *model, _ *Access) { m.signatures.Problem = "p" }, condition.NotSigned},
-		"signing not available before an upgrade": {func(m *model, _ *Access) {
-			m.signatures.Problem, m.signatures.AwaitsUpgrade = "p", true
-		}, ""},
 	} {
 		m, access := newModel(), Access{}
 		c.arrange(m, &access)

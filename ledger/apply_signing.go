@@ -15,9 +15,6 @@ import (
 // signingSetting is the manifest setting that stores the signing state at the seal point.
 const signingSetting = "signing"
 
-// LevelAudits is the feature level from which the signing state holds auditors' confirmations.
-const LevelAudits = command.LevelAudits
-
 // signersType is the content type of entries that record signing key changes.
 const signersType = "text/plain; charset=utf-8"
 

@@ -37,9 +37,6 @@ const (
 	IfMatch     = command.IfMatch
 	IfNoneMatch = command.IfNoneMatch
 	IfUnchanged = command.IfUnchanged
-
-	LevelUnchanged = command.LevelUnchanged
-	LevelExtended  = command.LevelExtended
 )
 
 // OwnedKey calls command.OwnedKey.

@@ -11,12 +11,6 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// LevelZeroBalance is the feature level that Op.OnlyZeroBalance requires.
-const LevelZeroBalance = 8
-
-// ErrAddUnsupported indicates that a member of the cluster could not apply an add.
-var ErrAddUnsupported = errors.New("not every member supports adds")
-
 const (
 	// opAdd replaces tlog.OpPut in the encoding of an op with an Add.
 	opAdd = 4

@@ -7,9 +7,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/wire"
 )
 
-// LevelChecklist is the feature level that adds KindChecklist.
-const LevelChecklist = 8
-
 // EncodeChecklist returns the command for a change of the checklist, with a zero timestamp.
 func EncodeChecklist(c checklist.Change) ([]byte, error) {
 	text := c.List.Encode()

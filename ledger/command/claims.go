@@ -16,7 +16,7 @@ import (
 // FirstSeq is the index of the first op that the claim covers. Time and Leaf are ignored.
 type Claim = manifest.KeyedWrite
 
-// LevelClaims is the feature level that claims require.
+// LevelClaims is the feature level that added claims. The log of an older directory has none.
 const LevelClaims = 5
 
 // ErrClaims is the error of ValidateClaims.

@@ -7,7 +7,8 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/wire"
 )
 
-// LevelExtended is the feature level that checks, retention and the batch mark require.
+// LevelExtended is the feature level that added checks, retention and the batch mark. The log of an
+// older directory has none of them.
 const LevelExtended = 5
 
 // The flags of an extended write. Each flag except flagBatch and flagRerun indicates that a field follows.

@@ -11,9 +11,6 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// LevelSupplements is the feature level that the supplements of indexes require.
-const LevelSupplements = 6
-
 // newWriteCommand starts the encoding of a write of the given kind, with capacity for a body of
 // size bytes. If t has indexes, the command is a KindIndexed that contains the rows of w.
 func newWriteCommand(kind Kind, size int, t *index.Table, w *Write) ([]byte, Rows, error) {

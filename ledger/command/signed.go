@@ -48,9 +48,6 @@ func EncodeSigners(s Signers) ([]byte, error) {
 	return append(append(append(b, byte(len(s.Principal))), s.Principal...), s.Note...), nil
 }
 
-// LevelAudits is the feature level that adds KindAudit.
-const LevelAudits = 7
-
 // EncodeAudit returns the command for a confirmation (sign.State.WithAudit), with a zero timestamp.
 func EncodeAudit(a sign.Audit) ([]byte, error) {
 	if max(len(a.Principal), len(a.Auditor)) > math.MaxUint8 || a.Note == "" || len(a.Note) > sign.MaxAuditBytes {

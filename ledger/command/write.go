@@ -176,9 +176,6 @@ const (
 	IfUnchanged ConditionKind = 3
 )
 
-// LevelUnchanged is the feature level that IfUnchanged requires.
-const LevelUnchanged = 4
-
 // DependsOnKey reports whether the op's outcome depends on the newest version of its key.
 func (op *Op) DependsOnKey() bool {
 	return op.Op == tlog.OpDelete || len(op.Conditions) > 0 || op.Add != nil

@@ -13,8 +13,6 @@ type SigningStatus struct {
 	Shown    uint64    // entries covered by the published checkpoint, which may await witnesses
 	Problem  string    // why signing is stalled, if it is
 	Holders  KeyHolders
-	// AwaitsUpgrade is set while the cluster's feature level predates signatures.
-	AwaitsUpgrade bool
 
 	Witnesses []WitnessStatus // in policy order
 	Warning   string          // a witness problem that needs operator action, if any
@@ -30,7 +28,7 @@ type WitnessStatus struct {
 }
 
 // KeyHolders describes how many voters hold the ledger's newest signing key. It is zero if that is
-// unknown: without a key or a leader, or while a member runs an older version.
+// unknown: without a key or a leader.
 type KeyHolders struct {
 	Voters  int    // running voters that hold the key
 	Quorum  int    // voters in a quorum

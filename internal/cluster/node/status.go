@@ -33,9 +33,6 @@ func (n *Node) Status() nodeapi.Status {
 	return s
 }
 
-// FeatureLevel returns Status().Level without the cost of the rest of the status.
-func (n *Node) FeatureLevel() uint16 { return n.status.Load().Members.Level }
-
 // maxReportedCorruptions limits the corrupt copies that Status lists.
 const maxReportedCorruptions = 100
 

@@ -26,15 +26,6 @@ const (
 	maxSecrets = 4
 )
 
-// LevelNeighborProofs is the feature level that introduces Key.NeighborProofs.
-const LevelNeighborProofs = 5
-
-// LevelAllowAdds is the feature level that introduces Key.AllowAdds.
-const LevelAllowAdds = 7
-
-// LevelOpenTenants is the feature level that introduces Key.OpenTenants.
-const LevelOpenTenants = 8
-
 // Key is an access key, as stored in the value of its ledger entry.
 type Key struct {
 	Name string `json:"name"`
@@ -43,7 +34,7 @@ type Key struct {
 	Prefixes []string `json:"prefixes,omitempty"`
 	// NeighborProofs allows an access key with prefixes to request newest-version and range proofs
 	// within them. Such proofs reveal the records of adjacent keys, which may be outside the
-	// prefixes. A binary below feature level 5 ignores the field and denies these proofs.
+	// prefixes.
 	NeighborProofs bool `json:"neighbor_proofs,omitempty"`
 	// Extracts declares that the ledger proves this access key's reads from extracts, so that a client
 	// accepts no weaker proof. It grants nothing.
@@ -52,8 +43,7 @@ type Key struct {
 	Tenant string `json:"tenant,omitempty"`
 	// AppendOnly limits a writer to puts of keys that were never written.
 	AppendOnly bool `json:"append_only,omitempty"`
-	// AllowAdds lets an append-only writer add to balances. An older binary ignores the field, and so
-	// grants less.
+	// AllowAdds lets an append-only writer add to balances.
 	AllowAdds bool `json:"allow_adds,omitempty"`
 	// ManageSubjects grants the permission of that name.
 	ManageSubjects bool `json:"manage_subjects,omitempty"`

@@ -21,33 +21,12 @@ const (
 	Expirer     Role = "expirer"     // expires the values whose retention has ended
 )
 
-const (
-	// LevelMaintainer is the feature level that introduces Maintainer.
-	LevelMaintainer = 5
-	// LevelJobRoles is the feature level that introduces Confirmer, Backup and Expirer.
-	LevelJobRoles = 8
-)
-
 // RoleNames lists all roles, for help texts and errors.
 const RoleNames = "reader, writer, auditor, confirmer, backup, expirer, maintainer, operator, provisioner or admin"
 
 // Roles returns all roles.
 func Roles() []Role {
 	return []Role{Reader, Writer, Auditor, Confirmer, Backup, Expirer, Maintainer, Operator, Provisioner, Admin}
-}
-
-// Level returns the feature level that introduces the role, or 0 if the role is as old as access
-// keys. To an older binary, an access key with the role grants nothing.
-func (r Role) Level() uint16 {
-	switch r {
-	case Maintainer:
-		return LevelMaintainer
-	case Provisioner:
-		return LevelTenantRecords
-	case Confirmer, Backup, Expirer:
-		return LevelJobRoles
-	}
-	return 0
 }
 
 // CanHavePrefixes reports whether an access key with this role can be restricted to prefixes. A

@@ -6,9 +6,6 @@ import (
 	"strings"
 )
 
-// LevelTenants is the feature level that introduces Key.Tenant, Key.AppendOnly and Key.Extracts.
-const LevelTenants = 6
-
 // CheckTenant returns an error unless name can name a tenant.
 func CheckTenant(name string) error {
 	if validateName(name) != nil || Redact(name) != name {

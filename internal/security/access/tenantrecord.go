@@ -10,8 +10,6 @@ import (
 )
 
 const (
-	// LevelTenantRecords is the feature level that introduces the records of tenants, and Provisioner.
-	LevelTenantRecords = 7
 	// MaxTenants limits the records that Table.CreateTenant adds. A record is never removed.
 	MaxTenants = 100_000
 	// recordPrefix starts the name under which the table holds a tenant's record. No access key has
@@ -35,8 +33,6 @@ type Tenant struct {
 	CreatedBy string   `json:"created_by,omitempty"` // the principal of CreateTenant, if there was one
 	IsClosed  bool     `json:"closed,omitempty"`
 	Keys      []string `json:"-"` // the names of its access keys, sorted
-
-	// The remaining fields require feature level 8, because an older member would drop them.
 
 	// CreationID lets the call that created the tenant recognize its own retry.
 	CreationID string    `json:"creation_id,omitempty"`
@@ -124,7 +120,7 @@ func (t *Table) CloseTenant(name string) (Change, error) {
 }
 
 // RevokeAndRecord is like Revoke, but also records the key's tenant, if only that key shows some of its
-// prefixes. It requires LevelTenantRecords.
+// prefixes.
 func (t *Table) RevokeAndRecord(name string) (Change, error) {
 	revocation, err := t.Revoke(name)
 	k := t.Key(name)

@@ -2,10 +2,6 @@ package erasure
 
 import "math"
 
-// LevelRetention is the feature level that introduces periods and the holds of tenants. An older
-// member would keep encrypting with the keys of a closed period, and would ignore such a hold.
-const LevelRetention = 8
-
 const (
 	periodGenerations = 1 << 20
 	// MaxPeriod is the last period. Its generations are the last that a replay accepts.

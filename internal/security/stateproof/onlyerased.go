@@ -6,9 +6,6 @@ import "strings"
 // clients and auditors reject unknown flags, so the claim is stored where they ignore it: in further
 // signature lines, and in the nonce.
 
-// LevelOnlyErased is the feature level from which an extract record makes the claim.
-const LevelOnlyErased = 9
-
 const (
 	onlyErasedNonceEnd = "erased"
 	onlyErasedSigner   = "/only-erased" // follows the origin in a signature line

@@ -9,10 +9,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 )
 
-// LevelTenantOfKey is the feature level from which an entry's key decides the tenant of its subject. The
-// erasures and holds of an older member would miss such values.
-const LevelTenantOfKey = 7
-
 // tenantSeparator can be in neither a tenant's name nor a subject's.
 const tenantSeparator = "\x00"
 
