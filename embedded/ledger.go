@@ -11,7 +11,6 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/httpapi"
-	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/internal/server/httpserver"
@@ -64,7 +63,9 @@ func startLedger(fsys vfs.FS, c config.Config, self raft.Member, keys *wiring.Ke
 		return nil, errors.Join(fmt.Errorf("data directory %s: %w", opts.Dir, err), l.node.Close(), l.closeTier())
 	}
 	api := wiring.APIOptions(c)
-	api.Backend, api.Logger = httpapi.Always(soleBackend{wiring.NewBackend(l.node)}), logger
+	backend := wiring.NewBackend(l.node)
+	backend.Member.Cluster = soleMember{l.node}
+	api.Backend, api.Logger = httpapi.Always(backend), logger
 	l.server = httpserver.ServePipes(httpapi.New(api).Server())
 	l.supervisor.Go(l.supervise)
 	return l, nil
@@ -134,15 +135,12 @@ func (l *localLedger) sleep(ctx context.Context, d time.Duration) error {
 	return nil
 }
 
-// soleBackend is the backend of a node that cannot reach other members.
-type soleBackend struct{ wiring.Backend }
-
-// WithGate implements capability.Gateable.
-func (b soleBackend) WithGate(gate quota.Gate) any { return soleBackend{b.Gated(gate)} }
+// soleMember is the membership of a node that cannot reach other members.
+type soleMember struct{ httpapi.Membership }
 
 // Join rejects every new member. Such a member could never catch up, and Open would then reject the
 // directory.
-func (soleBackend) Join(context.Context, nodeapi.JoinRequest) (nodeapi.JoinResult, error) {
+func (soleMember) Join(context.Context, nodeapi.JoinRequest) (nodeapi.JoinResult, error) {
 	return nodeapi.JoinResult{}, &nodeapi.ChangeError{Problem: nodeapi.Conflict,
 		Reason: "an embedded ledger cannot have other members; serve its directory with scribe-node first"}
 }

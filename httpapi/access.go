@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"context"
 	"net/http"
 	"slices"
 	"strings"
@@ -10,16 +9,8 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
-	"github.com/scribe-ledger/scribe/internal/server/capability"
-	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/internal/storage/system"
 )
-
-// Protected reports whether the ledger requires an access key for every request, as far as b knows.
-func Protected(b Backend) bool {
-	keys, err := b.Access()
-	return err != nil || keys.Protected()
-}
 
 // A lastKeysPolicy states when a route accepts the last known access keys, on a node that cannot
 // know the current ones.
@@ -35,8 +26,8 @@ const (
 // authorization holds the identity of a request's caller and checks its permissions.
 type authorization struct {
 	req     *requestInfo
-	backend authBackend
-	synced  *atomic.Pointer[authBackend] // shared by all requests; see hasSynced
+	backend *Backend
+	synced  *atomic.Pointer[Backend] // shared by all requests; see hasSynced
 
 	keys      *access.Table     // key table that authorized the request; nil if unprotected
 	principal *access.Principal // nil if the ledger is unprotected or the route is public
@@ -45,18 +36,9 @@ type authorization struct {
 	barrier   sharedBarrier     // for checkOpen, except in a stream
 }
 
-// authBackend is the part of Backend that authorization uses.
-type authBackend interface {
-	KeyManager
-	StatusReporter
-	Barrier(ctx context.Context) error
-	Indexes() *index.Table
-}
-
 // hasSynced reports whether the backend has passed a read barrier since it started.
 func (az *authorization) hasSynced() bool {
-	b := az.synced.Load()
-	return b != nil && *b == az.backend
+	return az.synced.Load() == az.backend
 }
 
 // authorizeRequest identifies the caller and checks that it is allowed to use the route.
@@ -64,24 +46,25 @@ func (az *authorization) authorizeRequest() error {
 	if az.req.route.public {
 		return nil
 	}
-	az.backend.AwaitLeader(az.req.Request.Context())
+	az.backend.Keys.AwaitLeader(az.req.Request.Context())
 	rt := az.req.route
-	keys, err := az.backend.Access()
+	keys, err := az.backend.Keys.Access()
 	if err != nil {
 		return az.authorizeWithLastKeys(err)
 	}
-	if keys == nil && rt.administrative && !rt.repairs && rt.lastKeys == lastKeysNever && !az.hasSynced() {
+	needsCurrentKeys := rt.administrative && !rt.repairs && rt.lastKeys == lastKeysNever
+	isOpen := az.backend.Closed == nil // otherwise call.checkBackend rejects the request
+	if keys == nil && needsCurrentKeys && isOpen && !az.hasSynced() {
 		// A node that has just started may not know yet that the ledger is protected. Writes are
 		// checked again when they are applied, and reads before the response is sent, but an
 		// administrative operation cannot be undone. Catch up before authorizing one.
 		wait, cancel := az.req.waitContext()
 		defer cancel()
-		if err := az.backend.Barrier(wait); err != nil {
+		if err := az.backend.Replica.Barrier(wait); err != nil {
 			return err
 		}
-		b := az.backend
-		az.synced.Store(&b)
-		if keys, err = az.backend.Access(); err != nil {
+		az.synced.Store(az.backend)
+		if keys, err = az.backend.Keys.Access(); err != nil {
 			return err
 		}
 	}
@@ -95,8 +78,8 @@ func (az *authorization) authorizeRequest() error {
 // accepts the last known keys.
 func (az *authorization) authorizeWithLastKeys(unknown error) (err error) {
 	policy := az.req.route.lastKeys
-	if node, ok := az.backend.(capability.AdminChecker); ok && (policy == lastKeysWithoutLeader || policy == lastKeysIfFenced) {
-		if err := node.CheckAdmins(); err != nil {
+	if member := az.backend.Member; member != nil && (policy == lastKeysWithoutLeader || policy == lastKeysIfFenced) {
+		if err := member.Keys.CheckAdmins(); err != nil {
 			return err
 		}
 	}
@@ -115,16 +98,16 @@ func (az *authorization) authorizeWithLastKeys(unknown error) (err error) {
 func (az *authorization) lastKeys(policy lastKeysPolicy) *access.Table {
 	switch {
 	case policy == lastKeysAlways,
-		policy == lastKeysWithoutLeader && az.backend.Status().Leader == 0,
-		policy == lastKeysIfFenced && az.backend.Status().Fenced != nil:
-		return LastAccess(az.backend)
+		policy == lastKeysWithoutLeader && az.backend.Status.Status().Leader == 0,
+		policy == lastKeysIfFenced && az.backend.Status.Status().Fenced != nil:
+		return az.backend.Keys.LastAccess()
 	}
 	return nil
 }
 
 // keyTable returns the current access keys or, if policy allows it, the last known ones.
 func (az *authorization) keyTable(policy lastKeysPolicy) (*access.Table, error) {
-	keys, err := az.backend.Access()
+	keys, err := az.backend.Keys.Access()
 	if err != nil {
 		if last := az.lastKeys(policy); last != nil {
 			return last, nil
@@ -272,13 +255,13 @@ func (az *authorization) checkWritable(key []byte) error {
 // a key, because prefixes are UTF-8. The check also covers the entries of subjects, because the
 // first subject creates the table of indexes too.
 func (az *authorization) isIndexKey(key []byte) bool {
-	return system.IsKey(key) && az.backend.Indexes() != nil
+	return system.IsKey(key) && az.backend.Reads.Indexes() != nil
 }
 
 // clientEnd returns the end of a key range, lowered to exclude index entries. The caller must
 // choose its read point before it calls clientEnd.
 func (az *authorization) clientEnd(end []byte) []byte {
-	if (end == nil || system.IsKey(end)) && az.backend.Indexes() != nil {
+	if (end == nil || system.IsKey(end)) && az.backend.Reads.Indexes() != nil {
 		return []byte(system.Root)
 	}
 	return end

@@ -47,7 +47,7 @@ func TestWithheldBodyTimesOut(t *testing.T) {
 				if protected {
 					protectModel(t, m)
 				}
-				conn := servertest.Serve(t, New(Options{Backend: Always(m)}).Port(httpserver.Options{})).Dial()
+				conn := servertest.Serve(t, New(Options{Backend: serving(m)}).Port(httpserver.Options{})).Dial()
 				_, _ = io.WriteString(conn, request)
 				_ = conn.SetDeadline(time.Now().Add(25 * time.Second))
 				if got, err := io.ReadAll(conn); err != nil {
@@ -73,7 +73,7 @@ func TestAnonymousCallersCannotHoldSlots(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				m := newModel()
 				ring := protectModel(t, m)
-				pipes := servertest.Serve(t, New(Options{Backend: Always(m)}).Port(httpserver.Options{MaxConns: 4}))
+				pipes := servertest.Serve(t, New(Options{Backend: serving(m)}).Port(httpserver.Options{MaxConns: 4}))
 				for range 4 {
 					conn := pipes.Dial()
 					go io.WriteString(conn, request)
@@ -94,7 +94,7 @@ func TestAnonymousCallersCannotHoldSlots(t *testing.T) {
 
 func TestUnreadHTTP2ConnectionTimesOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		conn := servertest.Serve(t, New(Options{Backend: Always(newModel())}).Port(httpserver.Options{})).Dial()
+		conn := servertest.Serve(t, New(Options{Backend: serving(newModel())}).Port(httpserver.Options{})).Dial()
 		_, _ = io.WriteString(conn, http2Get)
 		time.Sleep(time.Minute)
 		if n, err := conn.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
@@ -113,7 +113,7 @@ func (keylessBackend) Access() (*access.Table, error) {
 func TestRejectionsDoNotFloodLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
-		api := New(Options{Backend: Always(keylessBackend{newModel()}),
+		api := New(Options{Backend: serving(keylessBackend{newModel()}),
 			Logger: slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))})
 		for range 2000 {
 			doRequest(api, "GET /v1/kv/a", "", "Traceparent: "+strings.Repeat("0", 8000)).wantStatus(t, 503)
@@ -128,7 +128,7 @@ func TestRejectionsDoNotFloodLog(t *testing.T) {
 
 func TestRejectedBodyKeepsHTTP2Connection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		api := New(Options{Backend: Always(newModel()), MaxValueBytes: 10})
+		api := New(Options{Backend: serving(newModel()), MaxValueBytes: 10})
 		client := newHTTP2Client(t, servertest.Serve(t, api.Port(httpserver.Options{})))
 		connections := 0
 		ctx := httptrace.WithClientTrace(t.Context(), &httptrace.ClientTrace{GotConn: func(info httptrace.GotConnInfo) {

@@ -32,7 +32,7 @@ func TestAuditEventNames(t *testing.T) {
 		m := newModel()
 		ring := protectModel(t, m)
 		var got []string
-		api := New(Options{Backend: Always(m), Audit: func(e AuditEvent) { got = append(got, e.Event) }})
+		api := New(Options{Backend: serving(m), Audit: func(e AuditEvent) { got = append(got, e.Event) }})
 		if doRequest(api, pattern, "{}", bearer(ring["admin"])); !slices.Equal(got, want) {
 			t.Errorf("%s is recorded as %q, want %q", pattern, got, want)
 		}
@@ -47,7 +47,7 @@ func TestRouteWithoutAuditEventIsRejected(t *testing.T) {
 					t.Errorf("%s was added", pattern)
 				}
 			}()
-			New(Options{Backend: Always(newModel())}).addRoutes([]routeSpec{{pattern: pattern}})
+			New(Options{Backend: serving(newModel())}).addRoutes([]routeSpec{{pattern: pattern}})
 		}()
 	}
 }

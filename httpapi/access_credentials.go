@@ -131,7 +131,7 @@ type callerJSON struct {
 // needs an access key without causing a rejection in the audit trail. An invalid key is rejected
 // as on any other route.
 func (h keysHandler) describeCaller(c *call) error {
-	h.backend.AwaitLeader(c.req.Request.Context())
+	h.backend.Keys.AwaitLeader(c.req.Request.Context())
 	keys, err := c.auth.keyTable(lastKeysAlways)
 	if err != nil {
 		return err
@@ -141,7 +141,7 @@ func (h keysHandler) describeCaller(c *call) error {
 	if keys.Protected() {
 		who, err = authenticate(keys, c.req.Request, c.auth.clusterTime())
 		if err != nil && c.req.Header["Authorization"] != nil {
-			if _, unknown := h.backend.Access(); unknown != nil {
+			if _, unknown := h.backend.Keys.Access(); unknown != nil {
 				return unknown // the access key may be newer than this node's table
 			}
 			return c.usage.throttleInvalidKey(err)
@@ -155,12 +155,12 @@ func (h keysHandler) describeCaller(c *call) error {
 		caller.OpenTenants = who.OpenTenants
 		caller.ReservedPrefix = keys.Prefix()
 	}
-	if archive, ok := h.backend.(Archive); ok && !keys.Protected() {
+	if h.backend.ReservedPrefix != nil && !keys.Protected() {
 		// A command that reads a bucket ignores the access keys, but their entries are there.
-		caller.ReservedPrefix = archive.ReservedPrefix()
+		caller.ReservedPrefix = h.backend.ReservedPrefix()
 	}
 	for _, p := range permissionNames {
-		if isArchive(h.backend) && p.permission == access.Write {
+		if h.backend.isArchive() && p.permission == access.Write {
 			continue
 		}
 		if !keys.Protected() || (who != nil && who.May(p.permission)) {

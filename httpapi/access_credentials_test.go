@@ -24,7 +24,7 @@ func TestAuthorizationFormats(t *testing.T) {
 	m := newModel()
 	ring := protectModel(t, m)
 	key := ring["reader"]
-	api := New(Options{Backend: Always(m)})
+	api := New(Options{Backend: serving(m)})
 	for _, header := range []string{
 		bearer(key), "Authorization: bearer " + key, "Authorization: BEARER \t " + key + "  ", "Authorization: Bearer: " + key,
 		bearer(strings.ToUpper(key)), "Authorization: " + key,
@@ -82,7 +82,7 @@ func TestCertificates(t *testing.T) {
 	random := rand.NewChaCha8([32]byte{9})
 	ring.addKey(t, m, random, access.Key{Name: "machine", Role: access.Reader, Certificate: true})
 	ring.addKey(t, m, random, access.Key{Name: "brief", Role: access.Reader, Certificate: true, Expires: time.Now().Add(time.Hour)})
-	api := New(Options{Backend: Always(m)})
+	api := New(Options{Backend: serving(m)})
 	try := func(name string, verified bool, header string) int {
 		r := httptest.NewRequest("GET", "/v1/range", nil)
 		cert := &x509.Certificate{Subject: pkix.Name{CommonName: name}}
@@ -114,7 +114,7 @@ func TestCertificates(t *testing.T) {
 
 func TestWhoami(t *testing.T) {
 	m := newModel()
-	api := New(Options{Backend: Always(m)})
+	api := New(Options{Backend: serving(m)})
 	check := func(want string, headers ...string) {
 		t.Helper()
 		if got := doRequest(api, "GET /v1/whoami", "", headers...).wantStatus(t, 200).body; got != want+"\n" {

@@ -51,7 +51,7 @@ func (h keysHandler) listKeys(c *call) error {
 	if err := c.read.awaitConsistency(&q); err != nil {
 		return err
 	}
-	keys, err := h.backend.Access()
+	keys, err := h.backend.Keys.Access()
 	if err != nil {
 		return err
 	}
@@ -188,7 +188,7 @@ var errAlreadyApplied = privacy.ErrAlreadyApplied
 func (h keysHandler) changeKeys(c *call, change func(*access.Table) (access.Change, error)) error {
 	wait, cancel := c.req.waitContext()
 	defer cancel()
-	err := h.backend.ChangeKeys(wait, c.auth.principalName(), func(keys *access.Table) (access.Change, error) {
+	err := h.backend.Member.Keys.ChangeKeys(wait, c.auth.principalName(), func(keys *access.Table) (access.Change, error) {
 		if _, err := c.auth.authorize(keys); err != nil {
 			return access.Change{}, err
 		}

@@ -19,7 +19,7 @@ const keysPath = "/v1/admin/keys"
 // TestKeyRoutes takes a ledger from unprotected to having several access keys.
 func TestKeyRoutes(t *testing.T) {
 	m := newModel()
-	api := New(Options{Backend: Always(m)})
+	api := New(Options{Backend: serving(m)})
 	post := func(path, body string, header string) reply {
 		return doRequest(api, "POST "+path, body, header, jsonType)
 	}
@@ -88,7 +88,7 @@ func TestKeyRoutes(t *testing.T) {
 func TestAddKeyIsIdempotent(t *testing.T) {
 	m := newModel()
 	ring := protectModel(t, m)
-	api := New(Options{Backend: Always(m)})
+	api := New(Options{Backend: serving(m)})
 	secret := "scribe_" + strings.Repeat("c", 52)
 	hash, err := access.HashSecret(secret)
 	if err != nil {
@@ -121,7 +121,7 @@ func TestAddKeyIsIdempotent(t *testing.T) {
 func TestBadKeyRequests(t *testing.T) {
 	m := newModel()
 	ring := protectModel(t, m)
-	api := New(Options{Backend: Always(m)})
+	api := New(Options{Backend: serving(m)})
 	size := m.NextSeq()
 	for _, body := range []string{"", "{}", `{"name":"a"}`, `{"role":"reader"}`, `{"name":"a","role":"king"}`, `{"name":"a b","role":"reader"}`,
 		`{"name":"a","role":"reader","prefix":"x"}`, `{"name":"a","role":"reader","prefixes":"x"}`, `{"name":"a","role":"reader","prefixes":[""]}`,
@@ -155,13 +155,13 @@ func (b *racingKeyChange) ChangeKeys(ctx context.Context, principal string, chan
 // was unprotected, when the request arrived but not when the change is made.
 func TestKeyChangeUsesLatestTable(t *testing.T) {
 	m := newModel()
-	api := New(Options{Backend: Always(&racingKeyChange{m, func() { protectModel(t, m) }})})
+	api := New(Options{Backend: serving(&racingKeyChange{m, func() { protectModel(t, m) }})})
 	doRequest(api, "POST "+keysPath, `{"name":"mine","role":"admin"}`, jsonType).wantProblem(t, 401, codeUnauthenticated)
 
 	m = newModel()
 	ring := protectModel(t, m)
 	ring.addKey(t, m, strings.NewReader(strings.Repeat("random", 9)), access.Key{Name: "former", Role: access.Admin})
-	api = New(Options{Backend: Always(&racingKeyChange{m, func() { ring.revoke(t, m, "former") }})})
+	api = New(Options{Backend: serving(&racingKeyChange{m, func() { ring.revoke(t, m, "former") }})})
 	doRequest(api, "POST "+keysPath, `{"name":"mine","role":"admin"}`, bearer(ring["former"]), jsonType).wantProblem(t, 401, codeUnauthenticated)
 	if m.keys.Key("mine") != nil {
 		t.Error("the access key was created")
@@ -172,7 +172,7 @@ func TestKeyChangeUsesLatestTable(t *testing.T) {
 func TestKeyListIsLinearizable(t *testing.T) {
 	m := newModel()
 	ring := protectModel(t, m)
-	api := New(Options{Backend: Always(&staleUntilBarrier{m, func() { ring.revoke(t, m, "reader") }})})
+	api := New(Options{Backend: serving(&staleUntilBarrier{m, func() { ring.revoke(t, m, "reader") }})})
 	if p := doRequest(api, "GET "+keysPath, "", bearer(ring["admin"])).wantStatus(t, 200); strings.Contains(p.body, `"reader","role":"reader","prefixes":[]`) {
 		t.Errorf("a revoked key is listed: %s", p.body)
 	}
@@ -183,7 +183,7 @@ func TestKeyListIsLinearizable(t *testing.T) {
 func TestMembershipChangesAreRecorded(t *testing.T) {
 	m := newModel()
 	ring := protectModel(t, m)
-	api := New(Options{Backend: Always(m)})
+	api := New(Options{Backend: serving(m)})
 	m.changeErr = &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: "why"}
 	doRequest(api, "POST /cluster/leave", `{"node_id":4}`, bearer(ring["operator"]), jsonType, "X-Request-Id: scribe_"+strings.Repeat("a", 52)).wantProblem(t, 409, codeMemberConflict)
 	e := m.log[len(m.log)-1]
@@ -198,7 +198,7 @@ func TestMembershipChangesAreRecorded(t *testing.T) {
 	if m.NextSeq() != size {
 		t.Error("a leadership transfer was recorded as a membership change")
 	}
-	api = New(Options{Backend: Always(&failingRecorder{m})})
+	api = New(Options{Backend: serving(&failingRecorder{m})})
 	doRequest(api, "POST /cluster/leave", `{"node_id":4}`, bearer(ring["operator"]), jsonType).wantProblem(t, 507, codeDiskFull)
 	if !slices.Equal(m.changed, []string{"transfer 4"}) {
 		t.Errorf("%q was executed", m.changed)

@@ -185,7 +185,7 @@ const (
 // wherever they are blocked. It also watches the clients of the reads that wait. Its timer runs
 // only while there are requests. It is safe for concurrent use.
 type leaseMonitor struct {
-	backend func() Backend
+	backend func() *Backend
 	armed   atomic.Bool // a scan is scheduled
 
 	addedMu sync.Mutex
@@ -251,10 +251,10 @@ func (m *leaseMonitor) scan() {
 // readKeys uses the current backend, because the keys of a replaced node no longer change.
 func (m *leaseMonitor) readKeys() *keyView {
 	b := m.backend()
-	view := &keyView{now: b.Clock().Now()}
-	view.current, view.err = b.Access()
+	view := &keyView{now: b.Status.Clock().Now()}
+	view.current, view.err = b.Keys.Access()
 	if view.err != nil {
-		view.last = LastAccess(b)
+		view.last = b.Keys.LastAccess()
 	}
 	return view
 }

@@ -54,7 +54,7 @@ type endlessSnapshot struct{}
 
 func (endlessSnapshot) Close() {}
 
-func (endlessSnapshot) Send(_ context.Context, w io.Writer, _ uint64, _ []string) error {
+func (endlessSnapshot) SendFor(_ context.Context, w io.Writer, _ func() error, _ nodeapi.BackupRequest) error {
 	_, err := io.Copy(w, rand.NewChaCha8([32]byte{}))
 	return err
 }
@@ -138,7 +138,7 @@ func TestLostAccessEndsLongRequests(t *testing.T) {
 				}
 				b.put("large", strings.Repeat(value, 12))
 				r := newTestServer(t, func(o *Options) {
-					o.Backend, o.BodyTimeout, o.WriteTimeout, o.RequestTimeout = Always(b), time.Hour, time.Hour, time.Hour
+					o.Backend, o.BodyTimeout, o.WriteTimeout, o.RequestTimeout = serving(b), time.Hour, time.Hour, time.Hour
 				})
 				transport := &http.Transport{Protocols: new(http.Protocols), HTTP2: &http.HTTP2Config{MaxReceiveBufferPerStream: 64 << 10}}
 				transport.Protocols.SetHTTP1(!h2)
@@ -217,7 +217,7 @@ func TestLeaseEndsWithinASecond(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			b, ring := newEndlessBackend(t, true)
-			api, header := New(Options{Backend: Always(b)}), bearer(ring["app"])
+			api, header := New(Options{Backend: serving(b)}), bearer(ring["app"])
 			done := make(chan reply, 1)
 			go func() { done <- doRequest(api, "GET /v1/watch?prefix=none", "", asLines, header) }()
 			time.Sleep(time.Minute)
@@ -253,7 +253,7 @@ func (b slowKeyChange) ChangeKeys(ctx context.Context, principal string, change 
 // although creating it ends the caller's access.
 func TestFirstKeyOutlivesItsAnonymousRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		api := New(Options{Backend: Always(slowKeyChange{newModel()})})
+		api := New(Options{Backend: serving(slowKeyChange{newModel()})})
 		p := doRequest(api, "POST /v1/admin/keys", `{"name":"first","role":"admin"}`, jsonType).wantStatus(t, 201)
 		if !strings.Contains(p.body, `"key":"scribe_`) {
 			t.Error(p.body)
@@ -276,14 +276,14 @@ func TestSteadyReaderIsCutOff(t *testing.T) {
 				t.Errorf("ended with %v after %v", fault, time.Since(began))
 			}
 		}()
-		New(Options{Backend: Always(b)}).ServeHTTP(slowWriter{httptest.NewRecorder(), 20 * time.Millisecond}, r)
+		New(Options{Backend: serving(b)}).ServeHTTP(slowWriter{httptest.NewRecorder(), 20 * time.Millisecond}, r)
 	})
 }
 
 // TestCutOffHTTP10IsAnError covers a protocol in which closing the connection ends the body.
 func TestCutOffHTTP10IsAnError(t *testing.T) {
 	b, ring := newEndlessBackend(t, true)
-	r := newTestServer(t, func(o *Options) { o.Backend = Always(b) })
+	r := newTestServer(t, func(o *Options) { o.Backend = serving(b) })
 	conn := r.dial()
 	defer conn.Close()
 	fmt.Fprintf(conn, "POST /v1/admin/backup HTTP/1.0\r\nContent-Length: 0\r\n%s\r\n\r\n", bearer(ring["app"]))

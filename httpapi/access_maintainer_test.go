@@ -6,7 +6,7 @@ import "testing"
 func TestMaintainerRole(t *testing.T) {
 	m := newModel()
 	ring := protectModel(t, m)
-	api := New(Options{Backend: Always(m)})
+	api := New(Options{Backend: serving(m)})
 	add := func(body string) reply {
 		return doRequest(api, "POST "+keysPath, body, bearer(ring["admin"]), jsonType)
 	}

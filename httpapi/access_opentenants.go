@@ -23,10 +23,10 @@ func (b *sharedBarrier) pass(az *authorization) (*access.Table, error) {
 // awaitCurrentKeys catches up with the leader, and returns the access table. Its errors are
 // classified as those of a read, because no write has been proposed.
 func (az *authorization) awaitCurrentKeys() (*access.Table, error) {
-	if err := az.backend.Barrier(az.req.deadlineContext()); err != nil {
+	if err := az.backend.Replica.Barrier(az.req.deadlineContext()); err != nil {
 		return nil, classifyError(err, false)
 	}
-	keys, err := az.backend.Access()
+	keys, err := az.backend.Keys.Access()
 	if err != nil {
 		return nil, classifyError(err, false)
 	}
@@ -39,7 +39,7 @@ func (az *authorization) newestKeys() *access.Table {
 	if az.keys == nil {
 		return nil
 	}
-	keys, err := az.backend.Access()
+	keys, err := az.backend.Keys.Access()
 	if err != nil {
 		return az.keys
 	}

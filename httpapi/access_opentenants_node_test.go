@@ -9,6 +9,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/internal/base/listwire"
+	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/server/wiring"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
@@ -101,7 +102,7 @@ func TestOpenTenantsOption(t *testing.T) {
 
 // A laggingBackend shows an older access table until it has passed a barrier, as a follower can.
 type laggingBackend struct {
-	wiring.Backend
+	*node.Node
 	older        atomic.Pointer[access.Table]
 	barriers     atomic.Int64
 	isLeaderless atomic.Bool
@@ -111,7 +112,7 @@ func (b *laggingBackend) Access() (*access.Table, error) {
 	if older := b.older.Load(); older != nil {
 		return older, nil
 	}
-	return b.Backend.Access()
+	return b.Node.Access()
 }
 
 func (b *laggingBackend) Barrier(ctx context.Context) error {
@@ -120,18 +121,20 @@ func (b *laggingBackend) Barrier(ctx context.Context) error {
 		return &nodeapi.Unavailable{Reason: nodeapi.NoLeader}
 	}
 	b.older.Store(nil)
-	return b.Backend.Barrier(ctx)
+	return b.Node.Barrier(ctx)
 }
 
 func TestLaggingNodeCatchesUpWithANewTenant(t *testing.T) {
 	admin := startNode(t).as("root", "admin", "")
 	backend := admin.as("backend", "writer", openTenants)
 	admin.want(201, `POST /v1/admin/tenants {"name":"open"}`)
-	follower := &laggingBackend{Backend: wiring.NewBackend(admin.node)}
+	follower := &laggingBackend{Node: admin.node}
+	parts := wiring.NewBackend(admin.node)
+	parts.Keys, parts.Replica = follower, follower
 	older, err := follower.Access()
 	testkit.NoError(t, err)
 	admin.want(201, `POST /v1/admin/tenants {"name":"acme"}`)
-	admin.serve(httpapi.New(httpapi.Options{Backend: httpapi.Always(follower)}))
+	admin.serve(httpapi.New(httpapi.Options{Backend: httpapi.Always(parts)}))
 	backend.writeOnEveryPath("acme/", true, func() { follower.older.Store(older) })
 
 	follower.barriers.Store(0)

@@ -193,7 +193,7 @@ func (a *API) checkOpenAccess(c *call) error {
 	default:
 		return nil
 	}
-	if c.req.route.public && Protected(c.backend) {
+	if c.req.route.public && c.backend.IsProtected() {
 		return nil
 	}
 	return forbidden(rejection)

@@ -38,7 +38,7 @@ func TestOrigins(t *testing.T) {
 		{[]string{"*", "https://app.example.com"}, elsewhere, "*", "", "Origin"},
 		{[]string{"https://app.example.com"}, "Origin: https://app.example.com.evil", "", "", "Origin"},
 	} {
-		api := New(Options{Backend: Always(m), Origins: c.allowed})
+		api := New(Options{Backend: serving(m), Origins: c.allowed})
 		for _, request := range []string{"GET /v1/kv/k", "GET /v1/kv/none", "GET /metrics/prometheus", "OPTIONS /v1/kv/k"} {
 			p := doRequest(api, request, "", c.from, "Access-Control-Request-Method: PUT", "Access-Control-Request-Headers: if-match,authorization")
 			p.wantHeaders(t, "Access-Control-Allow-Origin", c.origin, "Access-Control-Allow-Credentials", c.creds)
@@ -82,7 +82,7 @@ func TestCrossOriginWrites(t *testing.T) {
 		{[]string{"*"}, []string{basic, "Sec-Fetch-Site: cross-site", elsewhere}, 403},
 		{[]string{"*"}, []string{bearer(ring["writer"]), "Sec-Fetch-Site: cross-site", elsewhere}, 201},
 	} {
-		api := New(Options{Backend: Always(m), Origins: c.allowed})
+		api := New(Options{Backend: serving(m), Origins: c.allowed})
 		if p := doRequest(api, "PUT /v1/kv/k", "v", c.headers...); p.status != c.status {
 			t.Errorf("%v, sites %v: %d, want %d", c.headers[1:], c.allowed, p.status, c.status)
 		}
@@ -122,7 +122,7 @@ func TestHostPolicy(t *testing.T) {
 func TestForeignHost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newModel()
-		pipes := servertest.Serve(t, New(Options{Backend: Always(m), Hosts: NewHostPolicy(nil, nil)}).Port(httpserver.Options{}))
+		pipes := servertest.Serve(t, New(Options{Backend: serving(m), Hosts: NewHostPolicy(nil, nil)}).Port(httpserver.Options{}))
 		send := func(line, host string, fields ...string) string {
 			return pipes.Exchange(fmt.Appendf(nil, "%s HTTP/1.1\r\nHost: %s\r\n%s\r\n\r\n", line, host,
 				strings.Join(append(fields, "Connection: close"), "\r\n")), 1500)
@@ -159,7 +159,7 @@ func TestForeignHost(t *testing.T) {
 func TestCrossSiteRequestsToOpenLedger(t *testing.T) {
 	m := newModel()
 	m.put("k", "v")
-	api := New(Options{Backend: Always(m), Hosts: NewHostPolicy([]string{"example.com"}, nil), Origins: []string{"https://app.example.com"}})
+	api := New(Options{Backend: serving(m), Hosts: NewHostPolicy([]string{"example.com"}, nil), Origins: []string{"https://app.example.com"}})
 	const crossSite, noCORS = "Sec-Fetch-Site: cross-site", "Sec-Fetch-Mode: no-cors"
 	for _, request := range []string{"POST /v1/admin/keys", "POST /v1/batch", "POST /v1/stream", "POST /v1/admin/seal", "POST /cluster/leave"} {
 		for _, from := range []string{elsewhere, "Origin: null", "Origin: http://example.com:3000", crossSite, "Sec-Fetch-Site: same-site"} {

@@ -14,7 +14,7 @@ import (
 // declaredRoutes returns the declarations of all routes, by pattern.
 func declaredRoutes() map[string]routeSpec {
 	specs := make(map[string]routeSpec)
-	for _, spec := range newAPI(Options{Backend: Always(newModel())}).declareRoutes() {
+	for _, spec := range newAPI(Options{Backend: serving(newModel())}).declareRoutes() {
 		specs[spec.pattern] = spec
 	}
 	return specs
@@ -23,7 +23,7 @@ func declaredRoutes() map[string]routeSpec {
 // newAPIWithNeeds returns an API in which the route with the given pattern, if there is one, requires
 // needs instead of its declared permissions.
 func newAPIWithNeeds(m *model, pattern string, needs []access.Permission) *API {
-	api := newAPI(Options{Backend: Always(m)})
+	api := newAPI(Options{Backend: serving(m)})
 	specs := api.declareRoutes()
 	for i := range specs {
 		if specs[i].pattern == pattern {
@@ -37,7 +37,7 @@ func newAPIWithNeeds(m *model, pattern string, needs []access.Permission) *API {
 // TestEveryRouteHasPermissions compares the declarations with the router's own trees, so that it
 // finds routes however they were registered.
 func TestEveryRouteHasPermissions(t *testing.T) {
-	api := New(Options{Backend: Always(newModel())})
+	api := New(Options{Backend: serving(newModel())})
 	declared, left := declaredRoutes(), declaredRoutes()
 	delete(left, unroutedPattern)
 	routes := 0

@@ -48,7 +48,7 @@ func TestRangeWithinPrefixes(t *testing.T) {
 		m.put("gone", "v")
 	}
 	m.del("gone")
-	api := New(Options{Backend: Always(m)})
+	api := New(Options{Backend: serving(m)})
 	random, made := rand.NewChaCha8([32]byte{3}), 0
 	rapid.Check(t, func(rt *rapid.T) {
 		word := rapid.StringMatching(`[abc]{1,3}`)
@@ -85,7 +85,7 @@ func TestEntriesWithinPrefixes(t *testing.T) {
 	}
 	m.put("own/large", strings.Repeat("x", 100_000))
 	want = append(want, "own/large")
-	api := New(Options{Backend: Always(m)})
+	api := New(Options{Backend: serving(m)})
 	for _, limit := range []int{1, 3, 14, 100} {
 		got, _ := readAllPages(t, api, fmt.Sprint("/v1/entries?limit=", limit), bearer(ring["reader-own"]))
 		if !slices.Equal(got, want) {
@@ -121,7 +121,7 @@ func TestHiddenEntriesAreSkipped(t *testing.T) {
 		m.appendEntry("", tlog.OpDelete, []byte("own/deleted"), nil, "")
 	}
 	m.put("own/last", "v")
-	api := New(Options{Backend: Always(m)})
+	api := New(Options{Backend: serving(m)})
 	if got, n := readAllPages(t, api, "/v1/entries?prefix=own/l", bearer(ring["reader-own"])); !slices.Equal(got, []string{"own/last"}) || n != 1 {
 		t.Errorf("%q in %d pages", got, n)
 	}

@@ -65,10 +65,10 @@ func (c *call) noteAllSent() {
 		return
 	}
 	c.sent.isAll = true
-	if size := c.backend.NextSeq(); size > 0 {
+	if size := c.backend.Reads.NextSeq(); size > 0 {
 		c.sent.seqs = append(c.sent.seqs, [2]uint64{0, size - 1})
 	}
-	clock := c.backend.Clock()
+	clock := c.backend.Status.Clock()
 	c.sent.lastTime = max(time.Now().UnixMicro(), clock.Cluster.Add(clock.LedgerAhead()).UnixMicro())
 }
 
@@ -138,14 +138,14 @@ type ownOrigin struct {
 
 // A signingCluster is a backend whose own cluster has set its signing keys.
 type signingCluster struct {
-	backend Backend
+	backend *Backend
 	id      string
 }
 
 // find returns "" until the ledger has a signing key of its own. Before that, a restored ledger may
 // already reuse the seqs of the origin that it has inherited.
-func (o *ownOrigin) find(b Backend) string {
-	state := b.Signing()
+func (o *ownOrigin) find(b *Backend) string {
+	state := b.Tree.Signing()
 	if state == nil {
 		return ""
 	}
@@ -153,7 +153,7 @@ func (o *ownOrigin) find(b Backend) string {
 	if known != nil && known.backend == b && known.id == state.Cluster {
 		return state.Origin
 	}
-	if !isArchive(b) && state.Inherited(b.Status().ClusterID) {
+	if !b.isArchive() && state.Inherited(b.Status.Status().ClusterID) {
 		return ""
 	}
 	o.confirmed.Store(&signingCluster{b, state.Cluster})

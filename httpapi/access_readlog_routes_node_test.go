@@ -273,11 +273,7 @@ func TestReadLogHasValuesOfReceipts(t *testing.T) {
 }
 
 // A backendWithTail has unreplicated writes.
-type backendWithTail struct{ wiring.Backend }
-
 type fixedTail struct{ httpapi.Rejoiner }
-
-func (backendWithTail) Rejoiner() httpapi.Rejoiner { return fixedTail{} }
 
 func (fixedTail) Tail(context.Context, string, uint64) (io.ReadCloser, error) {
 	return io.NopCloser(strings.NewReader("tail")), nil
@@ -285,7 +281,9 @@ func (fixedTail) Tail(context.Context, string, uint64) (io.ReadCloser, error) {
 
 func TestReadLogCountsCopiesAsEverything(t *testing.T) {
 	log, n := new(memoryLog), startNode(t)
-	n.serve(httpapi.New(httpapi.Options{Backend: httpapi.Always(backendWithTail{wiring.NewBackend(n.node)}), ReadLog: log}))
+	backend := wiring.NewBackend(n.node)
+	backend.Member.Rejoiner = fixedTail{}
+	n.serve(httpapi.New(httpapi.Options{Backend: httpapi.Always(backend), ReadLog: log}))
 	seq := n.putForSeq("k", "v")
 	for _, request := range copyRoutes {
 		log.isFull.Store(true)

@@ -4,6 +4,7 @@ import (
 	"net/http/httptest"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/prove"
 )
@@ -12,7 +13,7 @@ func TestDisabledReadLogAllocatesNothing(t *testing.T) {
 	api := benchAPI(1)
 	c := api.newCall(api.keyRoutes["GET"], "k", httptest.NewRecorder(), httptest.NewRequest("GET", "/k", nil))
 	proof := &prove.StateProof{Puts: make([]ledger.Entry, 1)}
-	proof.Values = make([]StateProofValue, 1)
+	proof.Values = make([]stateproof.Value, 1)
 	allocations := testing.AllocsPerRun(100, func() {
 		c.noteProofSent(proof)
 		c.noteSent(&proof.Puts[0])

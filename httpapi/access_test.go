@@ -45,7 +45,7 @@ func TestKeysChangeDuringRead(t *testing.T) {
 			m.enableSigning(t)
 			ring := keyring{}
 			b := &staleUntilBarrier{m, func() { maps.Copy(ring, protectModel(t, m)) }}
-			api := New(Options{Backend: Always(b)})
+			api := New(Options{Backend: serving(b)})
 			p := doRequest(api, "GET "+target, "", accept)
 			p.wantProblem(t, 401, codeUnauthenticated)
 			if strings.Contains(p.body, "written") || p.header.Get("Etag")+p.header.Get("Accept-Ranges")+p.header.Get("X-Scribe-Seq") != "" {
@@ -81,7 +81,7 @@ func TestRestartedNodeSyncsBeforeAdminRequest(t *testing.T) {
 	for _, request := range []string{"POST /cluster/leave", "POST /cluster/join", "POST /cluster/transfer", "POST /v1/admin/seal",
 		"POST /v1/admin/tier"} {
 		m := newModel()
-		api := New(Options{Backend: Always(&staleUntilBarrier{m, func() { protectModel(t, m) }})})
+		api := New(Options{Backend: serving(&staleUntilBarrier{m, func() { protectModel(t, m) }})})
 		doRequest(api, request, `{"node_id":4}`).wantProblem(t, 401, codeUnauthenticated)
 		if len(m.changed)+len(m.evicts) > 0 || m.sealed > 0 {
 			t.Errorf("%s was executed", request)
@@ -93,7 +93,7 @@ func TestRestartedNodeSyncsBeforeAdminRequest(t *testing.T) {
 // the ledger is protected by the time it is applied.
 func TestProtectedBeforeWriteApplies(t *testing.T) {
 	m := newModel()
-	api := New(Options{Backend: Always(m)})
+	api := New(Options{Backend: serving(m)})
 	m.fail = ledger.ErrAnonymous
 	doRequest(api, "PUT /v1/kv/a", "v").wantProblem(t, 401, codeUnauthenticated)
 	m.fail = ledger.ErrReserved
@@ -106,7 +106,7 @@ func TestStaleKeyTableRejectsAll(t *testing.T) {
 	m := newModel()
 	ring := protectModel(t, m)
 	m.keysErr = &nodeapi.Unavailable{Reason: nodeapi.NoLeader, Detail: "why"}
-	api := New(Options{Backend: Always(m)})
+	api := New(Options{Backend: serving(m)})
 	for _, request := range []string{"GET /v1/kv/a", "PUT /v1/kv/a", "GET /v1/manifest", "GET /", "POST /v1/admin/seal"} {
 		doRequest(api, request, "", bearer(ring["admin"])).wantProblem(t, 503, codeNoLeader)
 	}
@@ -116,7 +116,7 @@ func TestStaleKeyTableRejectsAll(t *testing.T) {
 		}
 	}
 	doRequest(api, "GET /livez", "").wantStatus(t, 200)
-	if !Protected(m) {
+	if !backendOf(m).IsProtected() {
 		t.Error("the ledger is reported as unprotected")
 	}
 	if p := doRequest(api, "GET /health", ""); strings.Contains(p.body, "term") {
@@ -128,12 +128,12 @@ func TestStaleKeyTableRejectsAll(t *testing.T) {
 // operators can see why not.
 func TestHealthDetailRequiresOperator(t *testing.T) {
 	m := newModel()
-	api := New(Options{Backend: Always(m), Access: func() Access { return Access{Open: "ports"} }})
+	api := New(Options{Backend: serving(m), Access: func() Access { return Access{Open: "ports"} }})
 	names := func(request string, headers ...string) []string {
 		return slices.Sorted(maps.Keys(doRequest(api, request, "", headers...).decodeJSON(t)))
 	}
 	open := names("GET /health")
-	if len(open) < 7 || Protected(m) {
+	if len(open) < 7 || backendOf(m).IsProtected() {
 		t.Errorf("an unprotected ledger reports %q", open)
 	}
 	ring := protectModel(t, m)
@@ -171,7 +171,7 @@ func TestHealthDetailRequiresOperator(t *testing.T) {
 func TestPrincipalIsReported(t *testing.T) {
 	m := newModel()
 	ring := protectModel(t, m)
-	api := New(Options{Backend: Always(m)})
+	api := New(Options{Backend: serving(m)})
 	p := doRequest(api, "PUT /v1/kv/a", "value", bearer(ring["writer"])).wantStatus(t, 201)
 	var rc struct {
 		Seq       uint64
@@ -210,7 +210,7 @@ func TestPrincipalIsReported(t *testing.T) {
 func TestIdempotencyKeysAreScopedByPrincipal(t *testing.T) {
 	m := newModel()
 	ring := protectModel(t, m)
-	api := New(Options{Backend: Always(m)})
+	api := New(Options{Backend: serving(m)})
 	const idem = "Idempotency-Key: 1"
 	first := doRequest(api, "PUT /v1/kv/own/a", "v", bearer(ring["writer"]), idem).wantStatus(t, 201)
 	if again := doRequest(api, "PUT /v1/kv/own/a", "v", bearer(ring["writer"]), idem).wantStatus(t, 201); again.body != first.body {
@@ -231,7 +231,7 @@ func TestIdempotencyKeysAreScopedByPrincipal(t *testing.T) {
 func TestBatchReportsForbiddenOp(t *testing.T) {
 	m := newModel()
 	ring := protectModel(t, m)
-	api := New(Options{Backend: Always(m)})
+	api := New(Options{Backend: serving(m)})
 	size := m.NextSeq()
 	for bad, at := range map[string]float64{"foreign/x": 1, access.DefaultPrefix + "x": 1} {
 		body := `{"ops":[{"op":"put","key":"own/a","value":"v"},{"op":"put","key":"` + bad + `","value":"v"}]}`
@@ -249,7 +249,7 @@ func TestLogsContainNoSecret(t *testing.T) {
 	var log bytes.Buffer
 	m := newModel()
 	ring := protectModel(t, m)
-	api := New(Options{Backend: Always(m), Logger: slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))})
+	api := New(Options{Backend: serving(m), Logger: slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))})
 	m.put("a", "v")
 	m.onGet = func() { panic("planted") }
 	for _, header := range []string{bearer(ring["reader"]), basicAuth("reader:" + ring["reader"]), basicAuth("x:" + ring["reader"])} {

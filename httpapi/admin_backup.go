@@ -35,8 +35,7 @@ func (h adminHandler) sendBackup(c *call) error {
 	if err := c.read.awaitConsistency(&query{}); err != nil {
 		return err
 	}
-	from, ok := h.backend.(Snapshots)
-	if !ok {
+	if h.backend.isArchive() {
 		return &nodeapi.Unavailable{Reason: nodeapi.ReadOnly,
 			Detail: "this server reads from an archive and cannot be backed up; use scribe tier copy to copy the archive"}
 	}
@@ -47,12 +46,12 @@ func (h adminHandler) sendBackup(c *call) error {
 		return err
 	}
 	defer h.backups.release(c.req.origin.Caller)
-	if has.SubjectKeys && c.backend.Erasure().Revision > 0 { // before the snapshot, which then has the entry
+	if has.SubjectKeys && c.backend.Reads.Erasure().Revision > 0 { // before the snapshot, which then has the entry
 		if err := (subjectHandler{backend: c.backend}).recordKeyBackup(c); err != nil {
 			return err
 		}
 	}
-	snapshot, err := from.OpenSnapshot(c.req.Context())
+	snapshot, err := h.backend.Member.Recovery.OpenSnapshot(c.req.Context())
 	if err != nil {
 		return err
 	}
@@ -63,11 +62,7 @@ func (h adminHandler) sendBackup(c *call) error {
 	}
 	out := &backupWriter{c: c, closing: h.closing}
 	w := bufio.NewWriterSize(out, smallBytes)
-	if whole, ok := snapshot.(WholeSnapshot); ok {
-		err = whole.SendFor(c.req.Context(), w, func() error { return cmp.Or(w.Flush(), out.flush()) }, has)
-	} else {
-		err = snapshot.Send(c.req.Context(), w, has.Entries, has.Objects)
-	}
+	err = snapshot.SendFor(c.req.Context(), w, func() error { return cmp.Or(w.Flush(), out.flush()) }, has)
 	if err == nil {
 		err = w.Flush()
 	}
@@ -79,11 +74,7 @@ func (h adminHandler) sendBackup(c *call) error {
 
 // confirmBackup serves POST /v1/admin/backup/complete.
 func (h adminHandler) confirmBackup(c *call) error {
-	node, ok := h.backend.(BackupRecorder)
-	if !ok {
-		return &nodeapi.Unavailable{Reason: nodeapi.ReadOnly, Detail: "this server reads from an archive and keeps no record of backups"}
-	}
-	node.RecordBackup()
+	h.backend.Member.Recovery.RecordBackup()
 	c.resp.send(http.StatusNoContent, nil)
 	return nil
 }

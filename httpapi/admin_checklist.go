@@ -26,16 +26,11 @@ func (h adminHandler) markChecklist(c *call) error {
 	if err := c.read.awaitConsistency(&query{}); err != nil {
 		return err
 	}
-	node, ok := h.backend.(ChecklistMarker)
-	if !ok {
-		return &nodeapi.Unavailable{Reason: nodeapi.ReadOnly,
-			Detail: "this server reads from an archive and keeps no steps; ask a member of the cluster"}
-	}
-	if err := node.MarkChecklist(c.req.deadlineContext(), mark); err != nil {
+	if err := h.backend.Member.Recovery.MarkChecklist(c.req.deadlineContext(), mark); err != nil {
 		return err
 	}
 
-	list := c.backend.Status().Checklist
+	list := c.backend.Status.Status().Checklist
 	if list == nil {
 		// An embedded ledger keeps no list, and has had no other step.
 		list = &nodeapi.Checklist{Cause: checklist.Restore, Remaining: []string{}}

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
-	"github.com/scribe-ledger/scribe/internal/server/capability"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
@@ -26,13 +25,8 @@ func (h clusterHandler) startFailover(c *call) error {
 		return badRequest("the request body must be an object with the strings region and cluster, the node ID " +
 			"list survivors, and the booleans confirm, force, finish and abort")
 	}
-	node, ok := h.backend.(Failovers)
-	if !ok {
-		return &problem{status: http.StatusServiceUnavailable, code: codeNotReady,
-			detail: "this node is not running as a member right now; try again, or use another node"}
-	}
 	r.Region = strings.ToLower(r.Region)
-	plan, err := node.BeginFailover(r).Wait(c.req.Context())
+	plan, err := h.backend.Member.Recovery.Failover(c.req.Context(), r)
 	if err != nil {
 		return err
 	}
@@ -42,8 +36,8 @@ func (h clusterHandler) startFailover(c *call) error {
 // withRejoiner adapts a handler that needs the backend's Rejoiner.
 func withRejoiner(handle func(adminHandler, *call, Rejoiner) error) func(adminHandler, *call) error {
 	return func(h adminHandler, c *call) error {
-		if b, ok := h.backend.(capability.RejoinerHolder[Rejoiner]); ok {
-			return handle(h, c, b.Rejoiner())
+		if rejoiner := h.backend.Member.Rejoiner; rejoiner != nil {
+			return handle(h, c, rejoiner)
 		}
 		return cmp.Or[error](c.read.awaitConsistency(&query{}),
 			&nodeapi.Unavailable{Reason: nodeapi.ReadOnly, Detail: "this server is not a cluster member"})

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
-	"github.com/scribe-ledger/scribe/internal/server/capability"
 	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
@@ -43,30 +42,30 @@ func (h clusterHandler) addMember(c *call) error {
 		return badRequest(`"http_addr" must be host:port, such as 10.0.0.4:8001`)
 	}
 	return h.applyChange(c, changeJoin, m, func(ctx context.Context) (uint64, error) {
-		joined, err := h.backend.Join(ctx, m.JoinRequest)
+		joined, err := h.backend.Member.Cluster.Join(ctx, m.JoinRequest)
 		return cmp.Or(m.NodeID, joined.NodeID), err
 	})
 }
 
 // removeMember serves POST /cluster/leave.
 func (h clusterHandler) removeMember(c *call) error {
-	return h.changeByID(c, changeLeave, h.backend.Leave)
+	return h.changeByID(c, changeLeave, h.backend.Member.Cluster.Leave)
 }
 
 // promoteMember serves POST /cluster/promote.
 func (h clusterHandler) promoteMember(c *call) error {
-	return h.changeByID(c, "promote", h.backend.Promote)
+	return h.changeByID(c, "promote", h.backend.Member.Cluster.Promote)
 }
 
 // demoteMember serves POST /cluster/demote.
 func (h clusterHandler) demoteMember(c *call) error {
-	return h.changeByID(c, "demote", h.backend.Demote)
+	return h.changeByID(c, "demote", h.backend.Member.Cluster.Demote)
 }
 
 // transferLeadership serves POST /cluster/transfer. Without a node_id, any voter can become the
 // leader.
 func (h clusterHandler) transferLeadership(c *call) error {
-	return h.changeByID(c, changeTransfer, h.backend.Transfer)
+	return h.changeByID(c, changeTransfer, h.backend.Member.Cluster.Transfer)
 }
 
 func (h clusterHandler) changeByID(c *call, what string, do func(context.Context, uint64) error) error {
@@ -77,12 +76,9 @@ func (h clusterHandler) changeByID(c *call, what string, do func(context.Context
 	case m.NodeID == 0 && what != changeTransfer:
 		return missingNodeID()
 	case m.acceptsSplitBrain:
-		do = h.backend.ForceLeave
-		if b, ok := h.backend.(capability.SplitLeaver); ok {
-			do = b.SplitLeave
-		}
+		do = h.backend.Member.Cluster.SplitLeave
 	case m.force:
-		do = h.backend.ForceLeave
+		do = h.backend.Member.Cluster.ForceLeave
 	}
 	return h.applyChange(c, what, m, func(ctx context.Context) (uint64, error) { return m.NodeID, do(ctx, m.NodeID) })
 }
@@ -202,16 +198,16 @@ func (h clusterHandler) applyChange(c *call, what string, m changeRequest,
 	}
 	c.auth.setSubjectNode(id)
 	b := h.backend
-	if s := b.Status(); id != s.NodeID {
+	if s := b.Status.Status(); id != s.NodeID {
 		// The change is committed, but this node may not have applied it yet. A timeout here is not
 		// an error.
 		ctx, cancel := context.WithTimeout(c.req.Context(), localApplyWait)
 		defer cancel()
-		if err := b.Barrier(ctx); errors.Is(err, context.Canceled) {
+		if err := b.Replica.Barrier(ctx); errors.Is(err, context.Canceled) {
 			return err
 		}
 	}
-	s := b.Status()
+	s := b.Status.Status()
 	return c.resp.encodeJSON(http.StatusOK, struct {
 		NodeID    uint64       `json:"node_id,omitempty"`
 		ClusterID string       `json:"cluster_id"`
@@ -245,5 +241,5 @@ func (h clusterHandler) recordChange(ctx context.Context, c *call, what string, 
 	if err != nil {
 		return err
 	}
-	return h.backend.Record(ctx, c.auth.principal.Name, "members/"+strconv.FormatUint(m.NodeID, 10), value)
+	return h.backend.Member.Writes.Record(ctx, c.auth.principal.Name, "members/"+strconv.FormatUint(m.NodeID, 10), value)
 }

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/base/integer"
-	"github.com/scribe-ledger/scribe/internal/server/capability"
 	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/command"
@@ -30,7 +29,7 @@ func (h kvHandler) listKeyedWrites(c *call) error {
 	if err := c.read.awaitConsistency(&query{}); err != nil {
 		return err
 	}
-	size := h.backend.NextSeq()
+	size := h.backend.Reads.NextSeq()
 	out := struct {
 		From       uint64  `json:"from"`
 		Size       uint64  `json:"tree_size"`
@@ -38,13 +37,13 @@ func (h kvHandler) listKeyedWrites(c *call) error {
 		Claims     bool    `json:"claims"`
 		RejectedAt []int64 `json:"rejected_at,omitempty"`
 	}{From: max(from, size), Size: size}
-	if n, ok := h.backend.(capability.LedgerOwner); ok {
-		writes, complete := n.Ledger().Idempotency().Since(from)
-		if writes, err = appendNamedWrites(writes, n.Ledger(), q.getAll("key")); err != nil {
+	if lookups := h.backend.Lookups; lookups != nil {
+		writes, complete := lookups.Idempotency().Since(from)
+		if writes, err = appendNamedWrites(writes, lookups, q.getAll("key")); err != nil {
 			return err
 		}
 		for _, key := range q.getAll("key") {
-			at, err := n.Ledger().FindRejection(key.value)
+			at, err := lookups.FindRejection(key.value)
 			out.RejectedAt = append(out.RejectedAt, at)
 			if err != nil {
 				return err
@@ -59,7 +58,7 @@ func (h kvHandler) listKeyedWrites(c *call) error {
 // appendNamedWrites appends the remembered writes with the given idempotency keys, except those
 // that are already in writes. The second half of each request hash is zero, because the ledger
 // retains only the first half.
-func appendNamedWrites(writes []*manifest.KeyedWrite, l *ledger.Ledger, keys []param) ([]*manifest.KeyedWrite, error) {
+func appendNamedWrites(writes []*manifest.KeyedWrite, l Lookups, keys []param) ([]*manifest.KeyedWrite, error) {
 	for _, key := range keys {
 		o, err := l.FindOutcome(key.value)
 		if err != nil {

@@ -31,7 +31,8 @@ const relayTimeout = 5 * time.Second
 func (a *API) addRelayedRoutes(of routeSpec) {
 	for path := range of.relayedTypes {
 		rt := a.newRoute(http.MethodGet, routeSpec{pattern: of.pattern, class: of.class, handler: of.handler,
-			needs: anyOf(access.Nothing), params: of.params, probe: true, relayedTypes: of.relayedTypes})
+			needs: anyOf(access.Nothing), params: of.params, probe: true, relayedTypes: of.relayedTypes,
+			whileClosed: of.whileClosed})
 		rt.relayed = true
 		a.relayedRoutes[path] = rt
 	}
@@ -85,19 +86,19 @@ func (a *API) getDiagnosis(c *call) error {
 		_, body, err := a.queryMember(ctx, c.backend, member, path)
 		return body, err
 	}
-	return c.resp.encodeJSON(http.StatusOK, a.opt.Diagnose(c.req.Context(), relay, c.backend.Status().NodeID))
+	return c.resp.encodeJSON(http.StatusOK, a.opt.Diagnose(c.req.Context(), relay, c.backend.Status.Status().NodeID))
 }
 
 // queryMember returns the response of a member, which may be this node, to a relayed request.
-func (a *API) queryMember(ctx context.Context, b Backend, id uint64, target string) (status int, body []byte, err error) {
+func (a *API) queryMember(ctx context.Context, b *Backend, id uint64, target string) (status int, body []byte, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(a.closing, cancel)()
 	var result []byte
-	if id == b.Status().NodeID {
+	if id == b.Status.Status().NodeID {
 		result = a.ServeRelayed(ctx, target)
-	} else if node, ok := b.(MemberQuerier); ok {
-		if result, err = node.QueryMember(ctx, id, target); err != nil {
+	} else if b.Member != nil {
+		if result, err = b.Member.Cluster.QueryMember(ctx, id, target); err != nil {
 			return 0, nil, err
 		}
 	}

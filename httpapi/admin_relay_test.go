@@ -25,9 +25,9 @@ func TestRelay(t *testing.T) {
 	key := bearer(protectModel(t, near)["maintainer"])
 	protectModel(t, far)
 	far.status.NodeID = 2
-	member := New(Options{Backend: Always(far)})
+	member := New(Options{Backend: serving(far)})
 	backend := &relayingModel{near, member.ServeRelayed}
-	api := New(Options{Backend: Always(backend)})
+	api := New(Options{Backend: serving(backend)})
 	for path, want := range map[string]string{
 		"1/health": `"tree_size"`, "2/health": `"tree_size"`, "2/cluster/status": `{"node_id":2`, "2/metrics": `{"node_id":2`,
 		"2/metrics/prometheus": "scribe_http_", "2/v1/admin/debug/goroutines": "goroutine profile",

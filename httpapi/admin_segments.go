@@ -58,9 +58,17 @@ func keyJSON(key []byte) (text *string, b64 []byte) {
 	return nil, key
 }
 
+// manifest returns the ledger's manifest, which is empty while the node is closed.
+func (h adminHandler) manifest() ledger.ManifestInfo {
+	if h.backend.Closed != nil {
+		return ledger.ManifestInfo{}
+	}
+	return h.backend.Reads.Manifest()
+}
+
 // getManifest serves /v1/manifest.
 func (h adminHandler) getManifest(c *call) error {
-	m := h.backend.Manifest()
+	m := h.manifest()
 	settings := m.Settings
 	if settings == nil {
 		settings = map[string]string{}
@@ -73,19 +81,19 @@ func (h adminHandler) getManifest(c *call) error {
 		Members      []memberJSON      `json:"members"`
 		Settings     map[string]string `json:"settings"`
 	}{m.Version, m.AppliedIndex, m.TreeSize, segmentsJSON(c, m.Segments),
-		membersJSON(h.backend.Status().Members), settings})
+		membersJSON(h.backend.Status.Status().Members), settings})
 }
 
 // listSegments serves /v1/segments.
 func (h adminHandler) listSegments(c *call) error {
 	return c.resp.encodeJSON(http.StatusOK, struct {
 		Segments []segmentJSON `json:"segments"`
-	}{segmentsJSON(c, h.backend.Manifest().Segments)})
+	}{segmentsJSON(c, h.manifest().Segments)})
 }
 
 // runSeal serves /v1/admin/seal. It blocks until the seal finishes or the client disconnects.
 func (h adminHandler) runSeal(c *call) error {
-	result, err := h.backend.Seal(c.req.Context())
+	result, err := h.backend.Member.Storage.Seal(c.req.Context())
 	if err != nil {
 		return err
 	}
@@ -113,7 +121,7 @@ func (h adminHandler) runCompaction(c *call) error {
 	if err != nil {
 		return err
 	}
-	result, err := h.backend.Compact(c.req.Context(), full)
+	result, err := h.backend.Member.Storage.Compact(c.req.Context(), full)
 	if err != nil {
 		return err
 	}

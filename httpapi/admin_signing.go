@@ -22,7 +22,7 @@ func (h proofHandler) getKeyChanges(c *call) error {
 	if err := c.read.awaitConsistency(&q); err != nil {
 		return err
 	}
-	changes, err := h.backend.KeyChanges()
+	changes, err := h.backend.Tree.KeyChanges()
 	if err != nil {
 		return err
 	}
@@ -31,7 +31,7 @@ func (h proofHandler) getKeyChanges(c *call) error {
 		Changes []string `json:"changes"`
 		// Archive tells a client that its key may be newer than anything that this server knows.
 		Archive bool `json:"archive,omitempty"`
-	}{emptyIfNil(changes), isArchive(h.backend)})
+	}{emptyIfNil(changes), h.backend.isArchive()})
 }
 
 // rotateSigningKey serves POST /v1/admin/signing/rotate.
@@ -46,7 +46,7 @@ func (h keysHandler) rotateSigningKey(c *call) error {
 	}
 	wait, cancel := c.req.waitContext()
 	defer cancel()
-	done, err := h.backend.ReplaceKey(wait, c.auth.principalName(), r)
+	done, err := h.backend.Member.Keys.ReplaceKey(wait, c.auth.principalName(), r)
 	if err != nil {
 		return signingProblem(err)
 	}

@@ -60,7 +60,7 @@ func (b *laggingMember) Barrier(context.Context) error {
 }
 
 func TestLaggingMemberShowsTheNewKey(t *testing.T) {
-	if got := doRequest(New(Options{Backend: Always(&laggingMember{newModel(), "old"})}), "GET /checkpoint/key", ""); got.body != "new\n" {
+	if got := doRequest(New(Options{Backend: serving(&laggingMember{newModel(), "old"})}), "GET /checkpoint/key", ""); got.body != "new\n" {
 		t.Errorf("status %d: %s", got.status, got.body)
 	}
 }
@@ -95,7 +95,7 @@ func TestRestoredMemberWaitsForItsOwnKey(t *testing.T) {
 		"an archive reader":            {inherited, nil, 200, "old\n"},
 	} {
 		backend := &restoredMember{m, inherited, tc.next, tc.err}
-		got := doRequest(New(Options{Backend: Always(backend)}), "GET /checkpoint/key", "")
+		got := doRequest(New(Options{Backend: serving(backend)}), "GET /checkpoint/key", "")
 		if got.status != tc.status || !strings.Contains(got.body, tc.body) {
 			t.Errorf("%s: got %d %q, want %d %q", name, got.status, got.body, tc.status, tc.body)
 		}

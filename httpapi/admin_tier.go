@@ -71,7 +71,7 @@ func tierSummary(s nodeapi.TierStatus) *tierStatusJSON {
 
 // getTierStatus serves GET /v1/admin/tier from local state, without contacting the object store.
 func (h adminHandler) getTierStatus(c *call) error {
-	s := tierSummary(h.backend.TierStatus())
+	s := tierSummary(h.backend.Status.TierStatus())
 	if s == nil {
 		return noColdTier()
 	}
@@ -89,7 +89,7 @@ func (h adminHandler) runTiering(c *call) error {
 	if err != nil {
 		return err
 	}
-	r, err := h.backend.Tier(c.req.Context(), evict)
+	r, err := h.backend.Member.Storage.Tier(c.req.Context(), evict)
 	if err != nil {
 		return storeProblem(err)
 	}
@@ -116,7 +116,7 @@ type findingJSON struct {
 // runScrub serves POST /v1/admin/scrub. It responds after all of this node's copies have been
 // verified.
 func (h adminHandler) runScrub(c *call) error {
-	r, err := h.backend.Scrub(c.req.Context())
+	r, err := h.backend.Member.Storage.Scrub(c.req.Context())
 	if err != nil {
 		return storeProblem(err)
 	}
@@ -199,28 +199,25 @@ func (h adminHandler) takeStores(c *call) error {
 	if err != nil {
 		return err
 	}
-	return serveStores(c, h.backend, func(b StoreTaker) (out nodeapi.StoreInspection, err error) {
-		out.Stores, err = b.TakeStores(c.req.Context(), discardFormer)
+	return serveStores(c, func() (out nodeapi.StoreInspection, err error) {
+		out.Stores, err = h.backend.Member.Recovery.TakeStores(c.req.Context(), discardFormer)
 		return out, err
 	})
 }
 
 // inspectStores serves GET /v1/admin/stores.
 func (h adminHandler) inspectStores(c *call) error {
-	return serveStores(c, h.backend, func(b StoreInspector) (nodeapi.StoreInspection, error) { return b.InspectStores(c.req.Context()) })
+	return serveStores(c, func() (nodeapi.StoreInspection, error) {
+		return h.backend.Member.Recovery.InspectStores(c.req.Context())
+	})
 }
 
-// serveStores responds with the result of run, if backend implements the optional interface B.
-func serveStores[B any](c *call, backend any, run func(B) (nodeapi.StoreInspection, error)) error {
+// serveStores responds with the result of run.
+func serveStores(c *call, run func() (nodeapi.StoreInspection, error)) error {
 	if err := c.read.awaitConsistency(&query{}); err != nil {
 		return err
 	}
-	b, ok := backend.(B)
-	if !ok {
-		return &nodeapi.Unavailable{Reason: nodeapi.ReadOnly,
-			Detail: "this server reads from an archive and cannot own a store; ask a member of the cluster"}
-	}
-	out, err := run(b)
+	out, err := run()
 	if err != nil {
 		return storeProblem(err)
 	}

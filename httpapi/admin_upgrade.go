@@ -43,21 +43,21 @@ func (h clusterHandler) confirmUpgrade(c *call) error {
 		}
 	}
 	return h.applyChange(c, "confirm upgrade", changeRequest{}, func(ctx context.Context) (uint64, error) {
-		return 0, h.backend.ConfirmUpgrade(ctx)
+		return 0, h.backend.Member.Cluster.ConfirmUpgrade(ctx)
 	})
 }
 
 // checkLevel rejects a request unless the cluster has reached the feature level of its route.
 func (c *call) checkLevel() error {
 	level := c.req.route.level
-	if level == 0 || c.backend.Status().Level >= level {
+	if level == 0 || c.backend.Status.Status().Level >= level {
 		return nil
 	}
 	// The upgrade may have been confirmed on another member.
 	if err := c.read.awaitConsistency(&query{}); err != nil {
 		return err
 	}
-	if c.backend.Status().Level >= level {
+	if c.backend.Status.Status().Level >= level {
 		return nil
 	}
 	return badRequest("this route requires a cluster at feature level " + strconv.Itoa(int(level)) + "; see scribe upgrade")

@@ -55,7 +55,7 @@ type API struct {
 	inFlight  atomic.Int64
 	admitted  atomic.Uint64 // numbers the requests
 	// the backend that has passed a read barrier since it started; nil if none
-	synced atomic.Pointer[authBackend]
+	synced atomic.Pointer[Backend]
 }
 
 // New returns the handler for opt.Backend and registers its metrics. Like prometheus.MustRegister,
@@ -92,8 +92,8 @@ func newAPI(opt Options) *API {
 	a.logs = newRequestLogs(&a.opt)
 	a.origins = newCORSPolicy(opt.Origins)
 	public := anyOf(access.Nothing)
-	a.preflight = a.newRoute(http.MethodOptions, routeSpec{class: classOther, handler: servePreflight, needs: public})
-	a.console = a.newRoute(http.MethodGet, routeSpec{class: classHome, handler: a.serveConsole, needs: public})
+	a.preflight = a.newRoute(http.MethodOptions, routeSpec{class: classOther, handler: servePreflight, needs: public, whileClosed: true})
+	a.console = a.newRoute(http.MethodGet, routeSpec{class: classHome, handler: a.serveConsole, needs: public, whileClosed: true})
 	// Only Lookup is used, which neither redirects nor cleans paths. These settings document that.
 	a.router.RedirectTrailingSlash = false
 	a.router.RedirectFixedPath = false

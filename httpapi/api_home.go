@@ -39,7 +39,7 @@ func (h healthHandler) getHome(c *call) error {
 	for name, path := range h.homeLinks {
 		routes[name] = prefix + path
 	}
-	s := h.backend.Status()
+	s := h.backend.Status.Status()
 	return c.resp.encodeJSON(http.StatusOK, struct {
 		Name      string            `json:"name"`
 		Version   string            `json:"version,omitempty"`

@@ -19,7 +19,7 @@ func stubConsole(path string) http.Handler {
 func TestConsoleNeedsNoCredentials(t *testing.T) {
 	m := newModel()
 	protectModel(t, m)
-	api := New(Options{Backend: Always(m), Console: stubConsole})
+	api := New(Options{Backend: serving(m), Console: stubConsole})
 	for request, want := range map[string]string{"GET /": "/ui", "GET /ui?a=b": "/ui", "GET /ui/a.js": "/ui/a.js"} {
 		if got := doRequest(api, request, "", "Accept: text/html,*/*;q=0.8").wantStatus(t, 200).body; got != want {
 			t.Errorf("%s served %q, want %q", request, got, want)
@@ -35,7 +35,7 @@ func TestConsoleNeedsNoCredentials(t *testing.T) {
 func TestConsoleFollowsHostPolicy(t *testing.T) {
 	// The requests of doRequest have the host example.com.
 	for host, status := range map[string]int{"example.com": 200, "example.org": 403} {
-		api := New(Options{Backend: Always(newModel()), Console: stubConsole, Hosts: NewHostPolicy([]string{host}, nil)})
+		api := New(Options{Backend: serving(newModel()), Console: stubConsole, Hosts: NewHostPolicy([]string{host}, nil)})
 		doRequest(api, "GET /ui", "").wantStatus(t, status)
 	}
 }
@@ -43,7 +43,7 @@ func TestConsoleFollowsHostPolicy(t *testing.T) {
 func TestScriptsGetNoBasicChallenge(t *testing.T) {
 	m := newModel()
 	protectModel(t, m)
-	got := doRequest(New(Options{Backend: Always(m)}), "GET /v1/range", "", "X-Requested-With: a").wantStatus(t, 401)
+	got := doRequest(New(Options{Backend: serving(m)}), "GET /v1/range", "", "X-Requested-With: a").wantStatus(t, 401)
 	if challenges := got.header.Values("WWW-Authenticate"); len(challenges) != 1 || challenges[0] != `Bearer realm="Scribe Ledger"` {
 		t.Errorf("challenges: %q", challenges)
 	}

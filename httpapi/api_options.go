@@ -13,6 +13,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/diag"
 	"github.com/scribe-ledger/scribe/internal/base/threshold"
+	"github.com/scribe-ledger/scribe/internal/base/timeline"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
@@ -27,7 +28,7 @@ type Options struct {
 
 	// Backend returns the node to serve. It is called once per request, so that a read barrier and
 	// the read after it use the same node even if the node is replaced in between. It is required.
-	Backend func() Backend
+	Backend func() *Backend
 	// Logger receives log output. By default, output is discarded.
 	Logger *slog.Logger
 	// Registerer receives this package's metrics (scribe_http_…), and Gatherer supplies
@@ -103,7 +104,7 @@ type Options struct {
 	// malformed. It returns nil, or a function that receives the request when it has ended. Neither
 	// function may block, and Trace must not keep the header. Probes, scrapes, watches and requests
 	// that are not admitted are never recorded. By default, no request is traced.
-	Trace func(traceparent string) (record func(TracedRequest))
+	Trace func(traceparent string) (record func(timeline.Request))
 
 	BudgetWait     time.Duration // maximum wait for memory under MaxInflightBytes; default 0.9 s
 	BodyTimeout    time.Duration // per 64 KiB of a request body after the first; default 10 s

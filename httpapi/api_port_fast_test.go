@@ -14,8 +14,6 @@ import (
 // keylessProver is a node whose signed answers wait for a signing key that never comes.
 type keylessProver struct{ *endlessBackend }
 
-func (keylessProver) SigningKeys() []*sign.Key { return nil }
-
 func (keylessProver) ProveAnswer(prove.AnswerOptions, prove.Cover) (*prove.Answer, error) {
 	return nil, sign.ErrNoSigner
 }
@@ -34,7 +32,7 @@ func TestFastPathEndsWaitingPosts(t *testing.T) {
 			t.Run(name+"/"+ending, func(t *testing.T) {
 				b, ring := newEndlessBackend(t, true)
 				r := newTestServer(t, func(o *Options) {
-					o.Backend = Always(keylessProver{b})
+					o.Backend = serving(keylessProver{b})
 					o.RequestTimeout = time.Hour
 				})
 				conn := r.dial()

@@ -28,7 +28,7 @@ func FuzzBothWays(f *testing.F) {
 			f.Add(target, field, []uint16{0, 5, netBuffer, netBuffer + 1}[(i+len(target))%4])
 		}
 	}
-	isCommonPath := New(Options{Backend: Always(newModel())}).isCommonPath
+	isCommonPath := New(Options{Backend: serving(newModel())}).isCommonPath
 	f.Fuzz(func(t *testing.T, target, field string, size uint16) {
 		if path, _, _ := strings.Cut(target, "?"); !isCommonPath(path) || strings.Contains(target+field, "\n") {
 			return
@@ -39,7 +39,7 @@ func FuzzBothWays(f *testing.F) {
 		}
 		through := func(server func(*API) servertest.Server) (responses string) {
 			synctest.Test(t, func(t *testing.T) {
-				responses = servertest.Serve(t, server(New(Options{Backend: Always(newModel())}))).Exchange([]byte(sent), 1500)
+				responses = servertest.Serve(t, server(New(Options{Backend: serving(newModel())}))).Exchange([]byte(sent), 1500)
 			})
 			return responses
 		}
@@ -55,7 +55,7 @@ func FuzzBothWays(f *testing.F) {
 func TestConnectionLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newModel()
-		pipes := servertest.Serve(t, New(Options{Backend: Always(m)}).Port(httpserver.Options{MaxConns: 1}))
+		pipes := servertest.Serve(t, New(Options{Backend: serving(m)}).Port(httpserver.Options{MaxConns: 1}))
 		_, _ = io.WriteString(pipes.Dial(), rawRequest("GET", "/a", "Never: read", ""))
 		synctest.Wait()
 		got := pipes.Exchange([]byte(rawRequest("PUT", "/a", "Accept: */*", "b")), 1500)
@@ -69,7 +69,7 @@ func TestConnectionLimit(t *testing.T) {
 }
 
 func TestMaxIdleTimeout(t *testing.T) {
-	if got := New(Options{Backend: Always(newModel()), IdleTimeout: 24 * time.Hour}).Server().IdleTimeout; got != 24*time.Hour {
+	if got := New(Options{Backend: serving(newModel()), IdleTimeout: 24 * time.Hour}).Server().IdleTimeout; got != 24*time.Hour {
 		t.Errorf("idle connections are kept for %v", got)
 	}
 }

@@ -47,6 +47,11 @@ type routeSpec struct {
 	probe    bool // exempt from rate limits
 	repairs  bool // only repairs corrupt copies, so it can run without a quorum
 
+	// By default a handler can use every part of the Backend that an archive reader has. member also
+	// guarantees Backend.Member, as writes does. whileClosed guarantees only Status and Keys.
+	member      bool
+	whileClosed bool
+
 	// common keeps a connection on the port's fast path, with any method. It is set for keys, batches
 	// and the proofs that verifying clients request with their reads and writes. It is also set for
 	// routes that such a client requests rarely, because a connection never returns to the fast path.
@@ -88,6 +93,7 @@ func (a *API) newRoute(method string, spec routeSpec) *route {
 	rt := &route{routeSpec: spec, method: method}
 	_, rt.path, _ = strings.Cut(spec.pattern, " ")
 	rt.brief = spec.brief && method != http.MethodHead
+	rt.member = spec.member || spec.writes
 	rt.public = slices.Contains(spec.needs, access.Nothing)
 	rt.administrative = method != http.MethodGet && method != http.MethodHead &&
 		slices.ContainsFunc(spec.needs, isAdministrative)

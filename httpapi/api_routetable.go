@@ -162,7 +162,7 @@ func (h proofHandler) routes() []routeSpec {
 			params: paramNames(freshParams)},
 		// The handler also requires ReadStored. The ledger itself records the principal.
 		{pattern: "POST /v1/audits", class: classVerify, handler: on(proofHandler.recordAudit),
-			needs: anyOf(access.InspectAll), audit: notAudited},
+			needs: anyOf(access.InspectAll), audit: notAudited, member: true},
 
 		{pattern: "GET /checkpoint", class: classCheckpoint, handler: on(proofHandler.getCheckpoint),
 			needs: anyOf(access.Inspect), homeName: "checkpoint",
@@ -270,7 +270,7 @@ func (h keysHandler) routes() []routeSpec {
 	on := bind(h.withBackend)
 	return []routeSpec{
 		{pattern: "GET /v1/whoami", class: classHome, handler: on(keysHandler.describeCaller),
-			needs: anyOf(access.Nothing)},
+			needs: anyOf(access.Nothing), whileClosed: true},
 		{pattern: "GET /v1/admin/keys", class: classAdmin, handler: on(keysHandler.listKeys),
 			needs: anyOf(access.Provision), audit: AuditKey, homeName: "keys",
 			params: paramNames(freshParams)},
@@ -290,46 +290,46 @@ func (h adminHandler) routes() []routeSpec {
 	on := bind(h.withBackend)
 	return []routeSpec{
 		{pattern: "GET /v1/manifest", class: classManifest, handler: on(adminHandler.getManifest),
-			needs: anyOf(access.InspectAll, access.Operate), homeName: "manifest"},
+			needs: anyOf(access.InspectAll, access.Operate), homeName: "manifest", whileClosed: true},
 		{pattern: "GET /v1/segments", class: classManifest, handler: on(adminHandler.listSegments),
-			needs: anyOf(access.InspectAll, access.Operate), homeName: "segments"},
+			needs: anyOf(access.InspectAll, access.Operate), homeName: "segments", whileClosed: true},
 		{pattern: "POST /v1/admin/seal", class: classAdmin, handler: on(adminHandler.runSeal),
-			needs: anyOf(access.Operate), audit: AuditAdmin, homeName: "seal"},
+			needs: anyOf(access.Operate), audit: AuditAdmin, homeName: "seal", member: true},
 		{pattern: "POST /v1/admin/compact", class: classAdmin, handler: on(adminHandler.runCompaction),
-			needs: anyOf(access.Operate), audit: AuditAdmin, homeName: "compact",
+			needs: anyOf(access.Operate), audit: AuditAdmin, homeName: "compact", member: true,
 			params: paramNames("full")},
 		{pattern: "POST /v1/admin/scrub", class: classAdmin, handler: on(adminHandler.runScrub),
-			needs: anyOf(access.Operate), audit: AuditAdmin, repairs: true, homeName: "scrub"},
+			needs: anyOf(access.Operate), audit: AuditAdmin, repairs: true, homeName: "scrub", member: true},
 		{pattern: "POST /v1/admin/tier", class: classAdmin, handler: on(adminHandler.runTiering),
-			needs: anyOf(access.Operate), audit: AuditAdmin, homeName: "tier",
+			needs: anyOf(access.Operate), audit: AuditAdmin, homeName: "tier", member: true,
 			params: paramNames("evict")},
 		{pattern: "GET /v1/admin/tier", class: classAdmin, handler: on(adminHandler.getTierStatus),
-			needs: anyOf(access.Operate), audit: notAudited, lastKeys: lastKeysAlways},
+			needs: anyOf(access.Operate), audit: notAudited, lastKeys: lastKeysAlways, whileClosed: true},
 		{pattern: "GET /v1/admin/stores", class: classAdmin, handler: on(adminHandler.inspectStores),
-			needs: anyOf(access.Administer), audit: AuditAdmin},
+			needs: anyOf(access.Administer), audit: AuditAdmin, member: true},
 		{pattern: "POST /v1/admin/stores/take", class: classAdmin, handler: on(adminHandler.takeStores),
-			needs: anyOf(access.Administer), audit: AuditAdmin,
+			needs: anyOf(access.Administer), audit: AuditAdmin, member: true,
 			params: paramNames("discard_former")},
 		{pattern: "POST /v1/admin/checklist", class: classAdmin, handler: on(adminHandler.markChecklist),
-			needs: anyOf(access.Administer), audit: AuditAdmin,
+			needs: anyOf(access.Administer), audit: AuditAdmin, member: true,
 			params: paramNames("mark")},
 
 		// A backup contains all stored values and the hashes of all secrets.
 		{pattern: "POST /v1/admin/backup", class: classAdmin, handler: on(adminHandler.sendBackup),
 			needs: anyOf(access.BackUp), audit: AuditAdmin, homeName: "backup"},
 		{pattern: "POST /v1/admin/backup/complete", class: classAdmin, handler: on(adminHandler.confirmBackup),
-			needs: anyOf(access.BackUp), audit: AuditAdmin},
+			needs: anyOf(access.BackUp), audit: AuditAdmin, member: true},
 
 		{pattern: "GET /v1/admin/tail/:cluster", class: classAdmin, handler: on(withRejoiner(adminHandler.sendTail)),
-			needs: anyOf(access.Administer), audit: AuditAdmin, lastKeys: lastKeysIfFenced,
+			needs: anyOf(access.Administer), audit: AuditAdmin, lastKeys: lastKeysIfFenced, member: true,
 			params: paramNames("from")},
 		{pattern: "GET /v1/admin/failback", class: classAdmin, handler: on(withRejoiner(adminHandler.serveFailback)),
-			needs: anyOf(access.Administer), audit: AuditAdmin, lastKeys: lastKeysWithoutLeader},
+			needs: anyOf(access.Administer), audit: AuditAdmin, lastKeys: lastKeysWithoutLeader, member: true},
 		{pattern: "POST /v1/admin/failback", class: classAdmin, handler: on(withRejoiner(adminHandler.serveFailback)),
-			needs: anyOf(access.Administer), audit: AuditMember, lastKeys: lastKeysWithoutLeader},
+			needs: anyOf(access.Administer), audit: AuditMember, lastKeys: lastKeysWithoutLeader, member: true},
 
 		{pattern: "GET /v1/admin/debug/:part", class: classAdmin, handler: on(adminHandler.getDebugPart),
-			needs: anyOf(access.Operate), audit: notAudited, lastKeys: lastKeysAlways,
+			needs: anyOf(access.Operate), audit: notAudited, lastKeys: lastKeysAlways, whileClosed: true,
 			params: paramNames("seconds"),
 			relayedTypes: map[string]string{
 				"/v1/admin/debug/log":        "text/plain; charset=utf-8",
@@ -345,12 +345,12 @@ func (h clusterHandler) routes() []routeSpec {
 	on := bind(h.withBackend)
 	return []routeSpec{
 		{pattern: "GET /cluster/status", class: classCluster, handler: on(clusterHandler.getStatus),
-			needs: anyOf(access.Operate), audit: notAudited, lastKeys: lastKeysAlways, homeName: "cluster",
+			needs: anyOf(access.Operate), audit: notAudited, lastKeys: lastKeysAlways, homeName: "cluster", whileClosed: true,
 			relayedTypes: map[string]string{"/cluster/status": mediaJSON}},
 		{pattern: "GET /cluster/members", class: classCluster, handler: on(clusterHandler.getMembers),
-			needs: anyOf(access.Operate), audit: notAudited, lastKeys: lastKeysAlways},
+			needs: anyOf(access.Operate), audit: notAudited, lastKeys: lastKeysAlways, whileClosed: true},
 		{pattern: "GET /cluster/leader", class: classCluster, handler: on(clusterHandler.getLeader),
-			needs: anyOf(access.Operate), audit: notAudited, lastKeys: lastKeysAlways},
+			needs: anyOf(access.Operate), audit: notAudited, lastKeys: lastKeysAlways, whileClosed: true},
 
 		{pattern: "POST /cluster/join", class: classCluster, handler: on(clusterHandler.addMember),
 			needs: anyOf(access.AddMembers), audit: AuditMember, writes: true},
@@ -363,7 +363,7 @@ func (h clusterHandler) routes() []routeSpec {
 		{pattern: "POST /cluster/transfer", class: classCluster, handler: on(clusterHandler.transferLeadership),
 			needs: anyOf(access.Operate), audit: AuditMember, writes: true},
 		{pattern: "POST /cluster/failover", class: classCluster, handler: on(clusterHandler.startFailover),
-			needs: anyOf(access.Administer), audit: AuditMember, lastKeys: lastKeysWithoutLeader},
+			needs: anyOf(access.Administer), audit: AuditMember, lastKeys: lastKeysWithoutLeader, member: true},
 		{pattern: "POST /cluster/upgrade/confirm", class: classCluster, handler: on(clusterHandler.confirmUpgrade),
 			needs: anyOf(access.Operate), audit: AuditAdmin, writes: true},
 	}
@@ -374,21 +374,21 @@ func (h healthHandler) routes() []routeSpec {
 	return []routeSpec{
 		// /health and /readyz show more detail to operators.
 		{pattern: "GET /health", class: classHealth, handler: on(healthHandler.getHealth),
-			needs: anyOf(access.Nothing), homeName: "health",
+			needs: anyOf(access.Nothing), homeName: "health", whileClosed: true,
 			params:       paramNames("probe_keys"),
 			relayedTypes: map[string]string{"/health": mediaJSON}},
 		{pattern: "GET /readyz", class: classHealth, handler: on(healthHandler.getReadiness),
-			needs: anyOf(access.Nothing), probe: true},
+			needs: anyOf(access.Nothing), probe: true, whileClosed: true},
 		{pattern: "GET /livez", class: classHealth, handler: on(healthHandler.getLiveness),
-			needs: anyOf(access.Nothing), probe: true, common: true},
+			needs: anyOf(access.Nothing), probe: true, common: true, whileClosed: true},
 		{pattern: "GET /metrics", class: classMetrics, handler: on(healthHandler.getMetricsSummary),
-			needs: anyOf(access.Operate), lastKeys: lastKeysAlways, homeName: "metrics",
+			needs: anyOf(access.Operate), lastKeys: lastKeysAlways, homeName: "metrics", whileClosed: true,
 			relayedTypes: map[string]string{"/metrics": mediaJSON}},
 		{pattern: "GET /metrics/prometheus", class: classMetrics, handler: on(healthHandler.getMetricsText),
-			needs: anyOf(access.Operate), lastKeys: lastKeysAlways,
+			needs: anyOf(access.Operate), lastKeys: lastKeysAlways, whileClosed: true,
 			relayedTypes: map[string]string{"/metrics/prometheus": "text/plain; charset=utf-8"}},
 		{pattern: "GET /", class: classHome, handler: on(healthHandler.getHome),
-			needs: anyOf(access.AnyKey)},
+			needs: anyOf(access.AnyKey), whileClosed: true},
 	}
 }
 
@@ -396,13 +396,13 @@ func (h healthHandler) routes() []routeSpec {
 func (a *API) ownRoutes() []routeSpec {
 	return []routeSpec{
 		{pattern: "GET /cluster/diagnosis", class: classCluster, handler: a.getDiagnosis,
-			needs: anyOf(access.Operate), audit: notAudited, lastKeys: lastKeysAlways},
+			needs: anyOf(access.Operate), audit: notAudited, lastKeys: lastKeysAlways, whileClosed: true},
 		{pattern: "GET /cluster/relay/*target", class: classCluster, handler: a.relayRequest,
-			needs: anyOf(access.Operate), audit: notAudited, lastKeys: lastKeysAlways,
+			needs: anyOf(access.Operate), audit: notAudited, lastKeys: lastKeysAlways, whileClosed: true,
 			params: paramNames("seconds probe_keys")},
 		{pattern: "GET /v1/openapi.yaml", class: classHome, handler: serveOpenAPI,
-			needs: anyOf(access.AnyKey), homeName: "openapi"},
+			needs: anyOf(access.AnyKey), homeName: "openapi", whileClosed: true},
 		{pattern: unroutedPattern, class: classOther, handler: a.serveUnrouted,
-			needs: anyOf(access.AnyKey)},
+			needs: anyOf(access.AnyKey), whileClosed: true},
 	}
 }

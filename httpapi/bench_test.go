@@ -63,7 +63,7 @@ func benchmarkHandler(b *testing.B, h http.Handler, method, target, body string)
 }
 
 func benchAPI(size int) *API {
-	return New(Options{Backend: Always(newInstantBackend(size)),
+	return New(Options{Backend: serving(newInstantBackend(size)),
 		Logger: slog.New(slog.NewTextHandler(io.Discard, &slog.HandlerOptions{Level: slog.LevelInfo}))})
 }
 
@@ -89,7 +89,7 @@ func benchmarkKey(b *testing.B, method, body string, show func(secret string) st
 	backend := newInstantBackend(256)
 	ring := protectModel(b, backend.model)
 	_, value, _ := strings.Cut(show(ring["writer"]), ": ")
-	api := New(Options{Backend: Always(backend)})
+	api := New(Options{Backend: serving(backend)})
 	benchmarkHandler(b, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Header["Authorization"] == nil {
 			r.Header.Set("Authorization", value)
@@ -99,7 +99,7 @@ func benchmarkKey(b *testing.B, method, body string, show func(secret string) st
 }
 
 func BenchmarkNotFound(b *testing.B) {
-	benchmarkHandler(b, New(Options{Backend: Always(newModel())}), "GET", "/v1/kv/key-0123456789ab", "")
+	benchmarkHandler(b, New(Options{Backend: serving(newModel())}), "GET", "/v1/kv/key-0123456789ab", "")
 }
 
 func BenchmarkScanPage100(b *testing.B) {
@@ -107,7 +107,7 @@ func BenchmarkScanPage100(b *testing.B) {
 	for i := range 100 {
 		m.put(strings.Repeat("k", i+1), strings.Repeat("v", 256))
 	}
-	benchmarkHandler(b, New(Options{Backend: Always(m)}), "GET", "/v1/range", "")
+	benchmarkHandler(b, New(Options{Backend: serving(m)}), "GET", "/v1/range", "")
 }
 
 // These four benchmarks use net/http's server without a network. They compare the cost of a request

@@ -24,7 +24,7 @@ func TestLedgerTimeAheadOfClock(t *testing.T) {
 	m := &clockedModel{model: newModel()}
 	first := time.UnixMicro(m.started).UTC()
 	m.now = first
-	api := New(Options{Backend: Always(m)})
+	api := New(Options{Backend: serving(m)})
 	after := func(d time.Duration) string { return first.Add(d).Format(time.RFC3339Nano) }
 	doRequest(api, "PUT /v1/kv/a", "old").wantStatus(t, 201)
 	m.started += (24 * time.Hour).Microseconds()
@@ -61,7 +61,7 @@ func TestLedgerTimeAheadOfClock(t *testing.T) {
 
 func TestKeysExpireByClusterTime(t *testing.T) {
 	m := &clockedModel{newModel(), time.Now()}
-	api := New(Options{Backend: Always(m)})
+	api := New(Options{Backend: serving(m)})
 	ring := protectModel(t, m.model)
 	ring.addKey(t, m.model, rand.NewChaCha8([32]byte{8}), access.Key{Name: "brief", Role: access.Reader, Expires: m.now.Add(time.Hour)})
 	doRequest(api, "GET /v1/kv/a", "", bearer(ring["brief"])).wantStatus(t, 404)

@@ -1,5 +1,5 @@
 // Package httpapi serves the ledger over HTTP. It implements routing, authorization, limits and
-// error mapping, and contains no consensus or storage logic. It depends on the [Backend] interface,
+// error mapping, and contains no consensus or storage logic. It depends on the parts of a [Backend],
 // so it can run on a node or be tested against a model.
 //
 // # Structure
@@ -15,7 +15,7 @@
 // A file's prefix names its subsystem:
 //
 //	api          the route table, options and the port
-//	backend      the interfaces of the node
+//	backend      the parts of a node or an archive reader
 //	request      the state and trace of a request; parsing of targets, queries and bodies
 //	response     headers, JSON and problems
 //	access       authentication, permissions, access keys and browser origins

@@ -51,7 +51,7 @@ func (h proofHandler) proveEvidence(c *call) error {
 	if r.claim, err = parseClaim(&q); err != nil {
 		return err
 	}
-	r.claim.IsExtract = r.node != nil
+	r.claim.IsExtract = r.extracts != nil
 	if r.start, r.end, err = q.parseBounds(); err != nil {
 		return err
 	}
@@ -67,7 +67,7 @@ func (h proofHandler) proveEvidence(c *call) error {
 	if err := c.read.awaitConsistency(&q); err != nil {
 		return err
 	}
-	if err := (keyProbe{c, h.backend, h.backend.NextSeq()}).checkBounds(&q); err != nil {
+	if err := (keyProbe{c, h.backend.Reads, h.backend.Reads.NextSeq()}).checkBounds(&q); err != nil {
 		return err
 	}
 	defer c.usage.expansion.release()
@@ -83,7 +83,7 @@ func (r *evidenceRequest) checkNeighbors(q *query) error {
 		return err
 	}
 
-	isExtract := r.node != nil
+	isExtract := r.extracts != nil
 	p := r.c.auth.principal
 	switch {
 	case isExtract && wantsNeighbors:
@@ -151,7 +151,7 @@ func parseClaim(q *query) (c evidence.Claim, err error) {
 // record an in-memory tree. If the period has not ended by then, prove moves the claim's end to the
 // time of that tree.
 func (r *evidenceRequest) prove() (*prove.Evidence, error) {
-	size := r.backend.NextSeq()
+	size := r.backend.Reads.NextSeq()
 	wait, cancel := r.c.req.waitContext()
 	defer cancel()
 	for {
@@ -173,10 +173,10 @@ func (r *evidenceRequest) prove() (*prove.Evidence, error) {
 func (r *evidenceRequest) tryProof() (*prove.Evidence, error) {
 	opts := prove.EvidenceOptions{Start: r.start, End: r.end, From: r.claim.From, To: r.claim.To,
 		History: r.claim.History, Values: r.claim.Values, Progress: r.meter.progress}
-	if r.node != nil {
-		return r.node.Extracts().ExtractEvidence(r.c.req.Context(), opts, r.record, r.cosignedCheckpoint)
+	if r.extracts != nil {
+		return r.extracts.ExtractEvidence(r.c.req.Context(), opts, r.record, r.cosignedCheckpoint)
 	}
-	return r.backend.ProveEvidence(opts, r.cosignedCheckpoint)
+	return r.backend.Proofs.ProveEvidence(opts, r.cosignedCheckpoint)
 }
 
 // findEnd prepares another attempt to prove the period. It either moves the period's end to latest,
@@ -184,7 +184,7 @@ func (r *evidenceRequest) tryProof() (*prove.Evidence, error) {
 // and latest is the time of the newest one. Except in an archive, the end moves only if the
 // ledger's first size entries are all older than latest.
 func (r *evidenceRequest) findEnd(ctx context.Context, latest int64, size uint64) error {
-	if isArchive(r.backend) {
+	if r.backend.isArchive() {
 		if r.claim.To != evidence.OpenEnd || latest <= r.claim.From {
 			return periodUnprovable("the archive ends too early, as it proves a segment only once a later one is published", latest)
 		}
@@ -194,7 +194,7 @@ func (r *evidenceRequest) findEnd(ctx context.Context, latest int64, size uint64
 	if latest == evidence.Beginning {
 		return r.recordBound(ctx, latest)
 	}
-	switch covered, err := r.backend.SeqAtTime(latest - 1); {
+	switch covered, err := r.backend.Reads.SeqAtTime(latest - 1); {
 	case err != nil:
 		return err
 	case covered < size:
@@ -209,21 +209,21 @@ func (r *evidenceRequest) findEnd(ctx context.Context, latest int64, size uint64
 // recordBound asks the node to record an in-memory tree, whose record carries the current time.
 // latest is the time of the newest bound so far.
 func (r *evidenceRequest) recordBound(ctx context.Context, latest int64) error {
-	size := r.backend.NextSeq()
+	size := r.backend.Reads.NextSeq()
 	if size == 0 {
 		return periodUnprovable("the ledger has no entries, and only an entry can prove a time", latest)
 	}
-	if now := r.backend.Clock(); now.LedgerAhead() > clock.Tolerance {
+	if now := r.backend.Status.Clock(); now.LedgerAhead() > clock.Tolerance {
 		return periodUnprovable("the ledger's time is ahead of the clock, and stands still until the clock reaches it", latest)
 	}
 	r.c.turn.end()
-	if r.node != nil {
+	if r.extracts != nil {
 		return r.recordTime(ctx, latest)
 	}
-	if err := cmp.Or(ctx.Err(), r.backend.Provable(ctx, nil, nil, size)); err != nil {
+	if err := cmp.Or(ctx.Err(), r.backend.Replica.Provable(ctx, nil, nil, size)); err != nil {
 		return err
 	}
-	if r.backend.NextSeq() == size {
+	if r.backend.Reads.NextSeq() == size {
 		return ledger.ErrUnrecorded
 	}
 	return nil
@@ -235,12 +235,12 @@ func (r *evidenceRequest) recordTime(ctx context.Context, latest int64) error {
 	r.ticks++
 	if r.ticks > 1 {
 		select {
-		case <-time.After(max(cosignPoll<<min(r.ticks, 8), time.UnixMicro(latest).Sub(r.backend.Clock().Cluster))):
+		case <-time.After(max(cosignPoll<<min(r.ticks, 8), time.UnixMicro(latest).Sub(r.backend.Status.Clock().Cluster))):
 		case <-ctx.Done():
 			return ctx.Err()
 		}
 	}
-	return r.node.Extracts().RecordTime(ctx, r.record)
+	return r.extracts.RecordTime(ctx, r.record)
 }
 
 // periodUnprovable returns the problem for a period that ends after latest, the last provable end.
@@ -258,13 +258,13 @@ func (r *evidenceWriter) cosignedCheckpoint(seq uint64) (sign.Signed, error) {
 	r.c.turn.end()
 	seq = max(seq, r.minCovered)
 	signed, err := r.c.read.awaitCheckpoint(seq)
-	if err != nil || len(r.backend.SigningStatus().Witnesses) == 0 {
+	if err != nil || len(r.backend.Status.SigningStatus().Witnesses) == 0 {
 		return signed, err
 	}
 	wait, cancel := context.WithTimeout(r.c.req.Context(), min(cosignWait, r.opt.RequestTimeout))
 	defer cancel()
 	for {
-		if state := r.backend.Signing(); state != nil && state.Shown.Size > seq {
+		if state := r.backend.Tree.Signing(); state != nil && state.Shown.Size > seq {
 			return state.Shown, nil
 		}
 		select {
@@ -291,7 +291,7 @@ func newestSigner(state *sign.State, note string) (string, error) {
 // extractFileType is the media type of a document of version 2, which lacks required fields of version 1.
 const extractFileType = "application/vnd.scribe.evidence+json"
 
-// parseForm reads the parameters extract and total. It sets r.node if they request an extract.
+// parseForm reads the parameters extract and total. It sets r.extracts if they request an extract.
 func (r *evidenceWriter) parseForm(q *query) error {
 	isExtract, err := q.getBool("extract")
 	if err != nil {
@@ -304,7 +304,7 @@ func (r *evidenceWriter) parseForm(q *query) error {
 	case err != nil:
 		return badRequest(err.Error())
 	case isExtract:
-		r.node, err = r.c.extractor()
+		r.extracts, err = r.c.extractor()
 	case r.totals != nil:
 		return badRequest("total requires extract=1")
 	}
@@ -316,7 +316,7 @@ func (r *evidenceWriter) record(_ context.Context, x *stateproof.Extract, pads i
 	r.c.turn.end()
 	wait, cancel := r.c.req.waitContext()
 	defer cancel()
-	return r.node.RecordExtract(wait, x, pads)
+	return r.c.backend.Member.Signer.RecordExtract(wait, x, pads)
 }
 
 // appendExtract appends the fields that only a document of version 2 has.

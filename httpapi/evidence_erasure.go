@@ -88,7 +88,7 @@ func (r *evidenceWriter) appendErasures(dst []byte, signed sign.Signed) ([]byte,
 		if i > 0 {
 			dst = append(dst, ",\n"...)
 		}
-		if dst, err = appendProvenStatus(dst, r.backend, status, signed); err != nil {
+		if dst, err = appendProvenStatus(dst, r.backend.Proofs, status, signed); err != nil {
 			return nil, err
 		}
 		if err := r.meter.grow(len(dst)); err != nil {
@@ -101,11 +101,11 @@ func (r *evidenceWriter) appendErasures(dst []byte, signed sign.Signed) ([]byte,
 // findStatus returns the newest status among the first size entries. It returns errErasureUncovered
 // if that status does not yet erase key.
 func (r *evidenceWriter) findStatus(key erasure.KeyID, size uint64) (*ledger.Entry, error) {
-	newest, _, err := findErasure(r.backend, key.Subject)
+	newest, _, err := findErasure(r.backend.Reads, key.Subject)
 	if err != nil || newest.Seq < size {
 		return newest, err
 	}
-	if e, err := r.backend.Get(newest.Key, ledger.Selector{Kind: ledger.AsOfSeq, Seq: size - 1}); err == nil {
+	if e, err := r.backend.Reads.Get(newest.Key, ledger.Selector{Kind: ledger.AsOfSeq, Seq: size - 1}); err == nil {
 		if status, err := erasure.ParseStatus(e.Value); err == nil && status.IsErased(key) {
 			return e, nil
 		}
@@ -114,8 +114,8 @@ func (r *evidenceWriter) findStatus(key erasure.KeyID, size uint64) (*ledger.Ent
 }
 
 // appendProvenStatus appends a status with its inclusion proof under signed.
-func appendProvenStatus(dst []byte, backend prover, status *ledger.Entry, signed sign.Signed) ([]byte, error) {
-	p, err := backend.Prove(status.Key, ledger.Selector{Kind: ledger.BySeq, Seq: status.Seq},
+func appendProvenStatus(dst []byte, prover Prover, status *ledger.Entry, signed sign.Signed) ([]byte, error) {
+	p, err := prover.Prove(status.Key, ledger.Selector{Kind: ledger.BySeq, Seq: status.Seq},
 		func(uint64) (sign.Signed, error) { return signed, nil })
 	if err != nil {
 		return nil, proofError(err)

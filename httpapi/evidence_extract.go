@@ -8,15 +8,15 @@ import (
 	"github.com/scribe-ledger/scribe/sign"
 )
 
-func (c *call) extractor() (Extractor, error) {
-	node, ok := c.backend.(Extractor)
-	if !ok {
+// extractor returns the prover of extracts, or the reason why this server cannot record one.
+func (c *call) extractor() (ExtractProver, error) {
+	if c.backend.Extracts == nil {
 		return nil, extractError(prove.ErrNoExtract)
 	}
-	if c.backend.Signing() == nil {
+	if c.backend.Tree.Signing() == nil {
 		return nil, extractError(sign.ErrNoSigner)
 	}
-	return node, nil
+	return c.backend.Extracts, nil
 }
 
 // extractError returns the problem for an error of a proof from extracts.

@@ -21,8 +21,8 @@ type evidenceWriter struct {
 	c     *call
 	meter evidenceMeter
 
-	node   Extractor // nil unless an extract is requested
-	totals []string
+	extracts ExtractProver // nil unless an extract is requested
+	totals   []string
 
 	hasValue    bool     // the document has a readable value
 	emptyTotals []string // the totals to which no such value has contributed yet
@@ -41,7 +41,7 @@ func (r *evidenceWriter) coveringErasures(send func() error) error {
 	if err := send(); !errors.Is(err, errErasureUncovered) {
 		return err
 	}
-	r.minCovered = r.backend.NextSeq() - 1
+	r.minCovered = r.backend.Reads.NextSeq() - 1
 	r.c.subjects.expire()
 	r.c.sent.clear()
 	return send()
@@ -57,7 +57,7 @@ func (r *evidenceWriter) beginDocument(format string, id merkle.Hash) []byte {
 // sendDocument completes the document in dst with e, and sends it. Each record and each segment is
 // on a line of its own, for people who open the file.
 func (r *evidenceWriter) sendDocument(dst []byte, e *prove.Evidence, values bool) error {
-	key, err := newestSigner(r.backend.Signing(), e.Checkpoint.Note)
+	key, err := newestSigner(r.backend.Tree.Signing(), e.Checkpoint.Note)
 	if err != nil {
 		return err
 	}
@@ -145,7 +145,7 @@ func (r *evidenceWriter) appendVersion(dst []byte, e *ledger.Entry, values bool)
 	if values && e.Op == tlog.OpPut {
 		if uint64(len(e.Value)) != e.ValueSize {
 			var err error
-			if e, err = r.backend.Get(e.Key, ledger.Selector{Kind: ledger.BySeq, Seq: e.Seq}); err != nil {
+			if e, err = r.backend.Reads.Get(e.Key, ledger.Selector{Kind: ledger.BySeq, Seq: e.Seq}); err != nil {
 				return nil, err
 			}
 		}

@@ -210,7 +210,7 @@ func TestEvidenceRejectsRequests(t *testing.T) {
 func TestEvidenceLimits(t *testing.T) {
 	x := newLedgerFixture(t)
 	registry := prometheus.NewRegistry()
-	x.api = New(Options{Backend: Always(x), Registerer: registry, Gatherer: registry})
+	x.api = New(Options{Backend: serving(x), Registerer: registry, Gatherer: registry})
 	x.api.evidence.records, x.api.evidence.leaves, x.api.evidence.bytes = 3, 8, 200<<10
 	for i := range 4 {
 		x.writeKey(fmt.Sprint("few/", i), tlog.OpPut, "v")

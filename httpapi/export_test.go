@@ -8,7 +8,7 @@ import (
 
 // ReadRoutes returns the patterns of the declared routes that append nothing.
 func ReadRoutes() (patterns []string) {
-	for _, spec := range newAPI(Options{Backend: Always(newModel())}).declareRoutes() {
+	for _, spec := range newAPI(Options{Backend: serving(newModel())}).declareRoutes() {
 		if !spec.writes {
 			patterns = append(patterns, spec.pattern)
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/command"
+	"github.com/scribe-ledger/scribe/ledger/prove"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -21,8 +22,10 @@ import (
 // ledgerFixture serves a real ledger on an in-memory file system. It keeps the log that was applied
 // and the entries that the ledger should contain.
 type ledgerFixture struct {
-	Reader       // the ledger
-	modelBackend // the remaining Backend methods
+	EntryReader // the ledger
+	TreeReader  // the ledger
+	Prover
+	modelBackend // the remaining parts
 	t            rapid.TB
 	l            *ledger.Ledger
 	mem          *vfs.Mem
@@ -45,7 +48,7 @@ func newLedgerFixture(t rapid.TB) *ledgerFixture {
 	}
 	x.open()
 	x.writeKey("first", tlog.OpPut, "")
-	x.api = New(Options{Backend: func() Backend { return x }, MaxPageBytes: 8 << 10})
+	x.api = New(Options{Backend: serving(x), MaxPageBytes: 8 << 10})
 	return x
 }
 
@@ -56,7 +59,7 @@ func (x *ledgerFixture) open() {
 	if err != nil {
 		x.t.Fatal(err)
 	}
-	x.l, x.Reader = l, l
+	x.l, x.EntryReader, x.TreeReader, x.Prover = l, l, l, prove.New(l)
 	for i := l.AppliedIndex(); i < uint64(len(x.log)); i++ {
 		if _, err := l.Apply(i+1, 1, bytes.Clone(x.log[i])); err != nil {
 			x.t.Fatal(err)

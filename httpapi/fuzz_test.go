@@ -181,7 +181,7 @@ func FuzzHandler(f *testing.F) {
 	f.Fuzz(func(t *testing.T, method, target, name, value string, body []byte) {
 		m := newModel()
 		m.put("a", "value")
-		api := New(Options{Backend: Always(m)})
+		api := New(Options{Backend: serving(m)})
 		req := httptest.NewRequest("GET", "/", bytes.NewReader(body))
 		req.Method, req.RequestURI = method, target
 		req.Header.Set(name, value)

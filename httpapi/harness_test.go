@@ -33,7 +33,7 @@ type testServer struct {
 func newUnstartedServer(t testing.TB, change func(*Options)) *testServer {
 	registry := prometheus.NewRegistry()
 	r := &testServer{t: t, model: newModel()}
-	opt := Options{Backend: Always(r.model), Registerer: registry, Gatherer: registry, Version: "test"}
+	opt := Options{Backend: serving(r.model), Registerer: registry, Gatherer: registry, Version: "test"}
 	if change != nil {
 		change(&opt)
 	}

@@ -12,7 +12,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/server/privacy"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
 // indexJSON describes an index.
@@ -52,7 +51,7 @@ type indexCountsJSON struct {
 // describeIndex describes x. A table can be newer than the readable entries, and an index answers
 // only once the entry that completes it is readable.
 func (h indexHandler) describeIndex(c *call, x *index.Index, withCounts bool) indexJSON {
-	size := h.backend.NextSeq()
+	size := h.backend.Reads.NextSeq()
 	out := indexJSON{Name: x.Name, ID: x.ID, Prefix: &x.Prefix, State: "ready", Progress: 1}
 	if !utf8.ValidString(x.Prefix) {
 		out.Prefix, out.PrefixB64 = nil, []byte(x.Prefix)
@@ -89,7 +88,7 @@ func countIndexedInClear(c *call, x *index.Index) uint64 {
 		return 0
 	}
 	rows := x.Supplement.Place(x.ID, x.Reach(index.Query{}).Uncovered[0])
-	it, err := c.backend.Scan(ledger.ScanOptions{Start: rows.Start, End: rows.End, AsOf: c.backend.NextSeq() - 1, KeysOnly: true, Yield: c.turn.yield})
+	it, err := c.backend.Reads.Scan(ledger.ScanOptions{Start: rows.Start, End: rows.End, AsOf: c.backend.Reads.NextSeq() - 1, KeysOnly: true, Yield: c.turn.yield})
 	if err != nil {
 		return 0
 	}
@@ -122,7 +121,7 @@ func (h indexHandler) listIndexes(c *call) error {
 		return err
 	}
 	out := []indexJSON{}
-	for _, x := range h.backend.Indexes().All() {
+	for _, x := range h.backend.Reads.Indexes().All() {
 		if c.auth.canSeeIndex(x.Definition) {
 			out = append(out, h.describeIndex(c, &x, !c.auth.hasPrefixes()))
 		}
@@ -147,12 +146,12 @@ func (h indexHandler) addIndex(c *call) error {
 	if d.isRebuild {
 		err = h.rebuildIndex(wait, c, &d)
 	} else {
-		err = h.backend.AddIndex(wait, c.auth.principalName(), d.Definition)
+		err = h.backend.Member.Indexes.AddIndex(wait, c.auth.principalName(), d.Definition)
 	}
 	if err != nil {
 		return err
 	}
-	x := h.backend.Indexes().Find(d.Name)
+	x := h.backend.Reads.Indexes().Find(d.Name)
 	if x == nil {
 		return &problem{status: http.StatusConflict, code: codeIndexConflict, detail: "the index was added, but another request has dropped it"}
 	}
@@ -161,14 +160,10 @@ func (h indexHandler) addIndex(c *call) error {
 
 // rebuildIndex begins a rebuild. If r names no clear fields, the index keeps those that it has.
 func (h indexHandler) rebuildIndex(wait context.Context, c *call, r *indexRequest) error {
-	rebuilder, ok := h.backend.(IndexRebuilder)
-	if !ok {
-		return &nodeapi.Unavailable{Reason: nodeapi.ReadOnly, Detail: "this server cannot rebuild indexes; ask a member of the cluster"}
-	}
 	if err := c.read.awaitConsistency(new(query)); err != nil {
 		return err
 	}
-	x := h.backend.Indexes().Find(r.Name)
+	x := h.backend.Reads.Indexes().Find(r.Name)
 	if x == nil {
 		return indexNotFound(r.Name)
 	}
@@ -177,7 +172,7 @@ func (h indexHandler) rebuildIndex(wait context.Context, c *call, r *indexReques
 		return badRequest(access.Redact(err.Error()))
 	}
 	d.Clear = cmp.Or(d.Clear, x.NewestSupplement().Clear)
-	if err := rebuilder.RebuildIndex(wait, c.auth.principalName(), d); !errors.Is(err, index.ErrNotFound) {
+	if err := h.backend.Member.Indexes.RebuildIndex(wait, c.auth.principalName(), d); !errors.Is(err, index.ErrNotFound) {
 		return err
 	}
 	return indexNotFound(r.Name)
@@ -192,7 +187,7 @@ func (h indexHandler) dropIndex(c *call) error {
 	c.auth.subject = name
 	wait, cancel := c.req.waitContext()
 	defer cancel()
-	if err := h.backend.DropIndex(wait, c.auth.principalName(), name); errors.Is(err, index.ErrNotFound) {
+	if err := h.backend.Member.Indexes.DropIndex(wait, c.auth.principalName(), name); errors.Is(err, index.ErrNotFound) {
 		return indexNotFound(name)
 	} else if err != nil {
 		return err

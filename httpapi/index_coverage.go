@@ -57,7 +57,7 @@ func countUncovered(c *call, iq ledger.IndexQuery, spans []index.Span, o countOp
 	iq.KeysOnly, iq.Reverse, iq.OnSiblings, iq.MaxWork = true, false, nil, prove.MaxUncoveredWork/len(spans)
 	for _, span := range spans {
 		iq.Span, iq.Reach = span, span
-		walk, at := feed.Query(c.backend, iq)
+		walk, at := feed.Query(c.backend.Reads, iq)
 		for v.uncovered < prove.MaxUncovered && walk.Next() {
 			v.uncovered++
 			if finder.isErased(walk.Entry()) {

@@ -83,14 +83,14 @@ type erasedFinder struct {
 // isErased reports whether a status is known to erase the value of e. A missing key is no erasure.
 func (f *erasedFinder) isErased(e *ledger.Entry) bool {
 	envelope, isEncrypted := erasure.ParseEnvelope(e.ContentType)
-	if !isEncrypted || !f.c.backend.Erasure().HasStatuses() {
+	if !isEncrypted || !f.c.backend.Reads.Erasure().HasStatuses() {
 		return false
 	}
 	key := envelope.Key
 	if status, isKnown := f.statuses[key.Subject]; isKnown {
 		return status.IsErased(key)
 	}
-	entry, status, err := findErasure(f.c.backend, key.Subject)
+	entry, status, err := findErasure(f.c.backend.Reads, key.Subject)
 	if err != nil {
 		return false
 	}
@@ -150,7 +150,7 @@ func (f *erasedFinder) rememberRun(key erasedRunKey, run erasedRun) {
 	}
 	f.statusesEnd = max(f.statusesEnd, run.statusesEnd)
 	run.statusesEnd = f.statusesEnd
-	run.history = f.c.read.pointAt(f.c.backend.NextSeq())
+	run.history = f.c.read.pointAt(f.c.backend.Reads.NextSeq())
 	if run.history.tagged {
 		f.c.erasedRuns.put(key, run)
 	}
@@ -206,7 +206,7 @@ func (f *erasedFinder) examine(iq ledger.IndexQuery, rest index.Span) (examinedR
 }
 
 func (f *erasedFinder) examinePage(iq ledger.IndexQuery, found *examinedRows) (canContinue bool, _ error) {
-	it, err := f.c.backend.QueryIndex(iq)
+	it, err := f.c.backend.Reads.QueryIndex(iq)
 	if err != nil {
 		return false, err
 	}

@@ -23,12 +23,12 @@ import (
 
 // lookupCounter counts the lookups of index queries.
 type lookupCounter struct {
-	wiring.Backend
+	httpapi.EntryReader
 	count *atomic.Int64
 }
 
 func (b lookupCounter) QueryIndex(q ledger.IndexQuery) (ledger.IndexIterator, error) {
-	it, err := b.Backend.QueryIndex(q)
+	it, err := b.EntryReader.QueryIndex(q)
 	return countedQuery{it, b.count}, err
 }
 
@@ -98,7 +98,8 @@ func testOnlyErased(t *testing.T, erased int) {
 	want("after the second erasure", nil, true)
 
 	lookups := new(atomic.Int64)
-	admin.serve(httpapi.New(httpapi.Options{Backend: httpapi.Always(lookupCounter{wiring.NewBackend(admin.node), lookups})}))
+	count := func(r httpapi.EntryReader) httpapi.EntryReader { return lookupCounter{r, lookups} }
+	admin.serve(httpapi.New(httpapi.Options{Backend: httpapi.Always(wrapReads(wiring.NewBackend(admin.node), count))}))
 	for range 2 {
 		admin.want(201, `PUT /v1/kv/t/new {"customer":5,"n":1}`)
 		lookups.Store(0)

@@ -44,7 +44,7 @@ func (h proofHandler) proveIndex(c *call) error {
 		return err
 	}
 	c.addHint(&q, nil)
-	if r.node == nil && c.auth.hasPrefixes() {
+	if r.extracts == nil && c.auth.hasPrefixes() {
 		return forbidden("the proof of an index query reveals other keys, so it needs an access key without prefixes, or extract=1")
 	}
 	size, err := h.awaitProofRead(c, &q, 0)
@@ -56,17 +56,14 @@ func (h proofHandler) proveIndex(c *call) error {
 	}
 	r.opts.Bytes, r.opts.Progress = h.opt.MaxPageBytes/2, r.meter.progress
 	defer c.usage.expansion.release()
-	if r.node != nil {
+	if r.extracts != nil {
 		return r.coveringErasures(r.proveFromExtract)
 	}
 	if err := r.awaitProvable(&q, size); err != nil {
 		return err
 	}
-	var prover StateProver
 	if r.held != nil {
-		if prover, err = c.stateProver(true); err != nil {
-			return err
-		}
+		c.recordFilters()
 	}
 	if err := c.admitScan(); err != nil {
 		return err
@@ -74,8 +71,8 @@ func (h proofHandler) proveIndex(c *call) error {
 	if err := r.countErased(); err != nil {
 		return err
 	}
-	if prover != nil {
-		return r.proveState(prover, size)
+	if r.held != nil {
+		return r.proveState(size)
 	}
 	return r.coveringErasures(func() error { return r.prove(size) })
 }
@@ -83,8 +80,8 @@ func (h proofHandler) proveIndex(c *call) error {
 // countErased counts the erased documents among those that the first page of a list does not cover.
 // The proof shows only their sum with the others.
 func (r *indexProofRequest) countErased() (err error) {
-	o, size := &r.opts, r.backend.NextSeq()
-	if o.Limit == 0 || o.Reach == nil || len(o.Reach.Uncovered) == 0 || !r.backend.Erasure().HasStatuses() {
+	o, size := &r.opts, r.backend.Reads.NextSeq()
+	if o.Limit == 0 || o.Reach == nil || len(o.Reach.Uncovered) == 0 || !r.backend.Reads.Erasure().HasStatuses() {
 		return nil
 	}
 	r.facts.coverage, err = countUncovered(r.c, ledger.IndexQuery{Index: o.Definition, Supplement: r.supplement,
@@ -98,36 +95,36 @@ func (r *indexProofRequest) prove(size uint64) error {
 	if r.opts.Limit > 0 {
 		cover = func(seq uint64) (sign.Signed, error) { return r.c.read.checkpointFor(max(seq, r.minCovered)) }
 	}
-	p, err := r.backend.ProveIndex(r.opts, cover)
+	p, err := r.backend.Proofs.ProveIndex(r.opts, cover)
 	switch {
-	case isArchive(r.backend) && errors.Is(err, ledger.ErrUnrecorded):
+	case r.backend.isArchive() && errors.Is(err, ledger.ErrUnrecorded):
 		return unprovableInArchive("the index is not ready among its provable entries; query a node")
 	case err != nil:
 		return proofError(err)
 	case p.AsOf >= size:
 		r.facts.addTo(r.c)
 		return r.send(p)
-	case isArchive(r.backend):
+	case r.backend.isArchive():
 		return unprovableInArchive("query as of seq " + strconv.FormatUint(p.AsOf-1, 10) + " or earlier")
 	}
 	return proofError(merkle.ErrRange)
 }
 
 // proveState is like prove for a state proof.
-func (r *indexProofRequest) proveState(prover StateProver, size uint64) error {
+func (r *indexProofRequest) proveState(size uint64) error {
 	covered := uint64(0)
-	if pin := r.held.Pin; pin > 0 && pin <= r.backend.NextSeq() && !r.c.read.localOnly {
+	if pin := r.held.Pin; pin > 0 && pin <= r.backend.Reads.NextSeq() && !r.c.read.localOnly {
 		covered = pin - 1
 	}
 
 	// A continued list must be proven in its cursor's state. If an unverified list has made that cursor,
 	// the state may have no checkpoint yet, although the rows need none.
 	continuesList := r.c.req.Header[ifPosition] != nil
-	if at := r.opts.AtMost; continuesList && at > 0 && at <= r.backend.NextSeq() && !r.c.read.localOnly {
+	if at := r.opts.AtMost; continuesList && at > 0 && at <= r.backend.Reads.NextSeq() && !r.c.read.localOnly {
 		covered = max(covered, at-1)
 	}
 
-	p, err := prover.ProveIndexState(r.opts, *r.held, func(seq uint64) (sign.Signed, error) {
+	p, err := r.backend.Proofs.ProveIndexState(r.opts, *r.held, func(seq uint64) (sign.Signed, error) {
 		return r.c.read.signedCheckpointFor(max(seq, covered))
 	})
 	if err != nil {
@@ -180,7 +177,7 @@ func (r *indexProofRequest) parse(q *query) error {
 	if err := cmp.Or(errs[:]...); err != nil {
 		return err
 	}
-	if r.node != nil && r.held != nil {
+	if r.extracts != nil && r.held != nil {
 		return badRequest("extract and view exclude each other; POST /v1/proof/answer proves a page without other keys")
 	}
 	if at.byTime {
@@ -189,14 +186,14 @@ func (r *indexProofRequest) parse(q *query) error {
 	if at.bySeq {
 		r.opts.AtMost = at.seq + 1 // 0 after an overflow, which means no limit
 	}
-	c.Eq, c.From, c.To, c.IsExtract = values.Eq, values.From, values.To, r.node != nil
+	c.Eq, c.From, c.To, c.IsExtract = values.Eq, values.From, values.To, r.extracts != nil
 	r.opts.History, r.opts.Values, r.opts.Limit = c.History, c.Values, min(r.opts.Limit, maxLimit)
 	return nil
 }
 
 // setSpan looks up the index, and determines the rows that q requests.
 func (r *indexProofRequest) setSpan(q *query) error {
-	x, err := findReadyIndex(r.c, r.backend.Indexes(), r.claim.Index)
+	x, err := findReadyIndex(r.c, r.backend.Reads.Indexes(), r.claim.Index)
 	if err != nil {
 		return err
 	}
@@ -236,7 +233,7 @@ func (r *indexProofRequest) awaitProvable(q *query, size uint64) error {
 	if end == nil {
 		end = []byte(system.Root)
 	}
-	if at := r.opts.AtMost; at > 0 && at <= max(size, r.backend.Manifest().TreeSize) {
+	if at := r.opts.AtMost; at > 0 && at <= max(size, r.backend.Reads.Manifest().TreeSize) {
 		end = start // newer versions need not become provable
 	}
 	if err := r.sortForProof(r.c, q, start, end, size); err != nil {
@@ -287,7 +284,7 @@ func (r *indexProofRequest) proveFromExtract() error {
 	if err := r.c.admitScan(); err != nil {
 		return err
 	}
-	e, err := r.node.Extracts().ExtractAnswer(r.c.req.Context(), opts, r.record, r.cosignedCheckpoint)
+	e, err := r.extracts.ExtractAnswer(r.c.req.Context(), opts, r.record, r.cosignedCheckpoint)
 	if err != nil {
 		return extractError(err)
 	}
@@ -296,7 +293,7 @@ func (r *indexProofRequest) proveFromExtract() error {
 
 // extractOptions limits the query to the caller's keys, and counts the uncovered documents.
 func (r *indexProofRequest) extractOptions() (prove.QueryExtractOptions, error) {
-	o, size := &r.opts, r.backend.NextSeq()
+	o, size := &r.opts, r.backend.Reads.NextSeq()
 	terms := index.Query{Eq: r.claim.Eq, From: r.claim.From, To: r.claim.To}
 	reach := o.Definition.Reach(terms)
 	opts := prove.QueryExtractOptions{Terms: terms, Values: o.Values, Progress: o.Progress,

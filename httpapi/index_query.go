@@ -48,7 +48,7 @@ func (h listHandler) queryIndex(c *call, q *query, send listSink) error {
 	if err := c.read.awaitConsistency(q); err != nil {
 		return err
 	}
-	x, err := findReadyIndex(c, h.backend.Indexes(), name)
+	x, err := findReadyIndex(c, h.reads.Indexes(), name)
 	if err != nil {
 		return err
 	}
@@ -66,7 +66,7 @@ func (h listHandler) queryIndex(c *call, q *query, send listSink) error {
 		}
 		only, bounds = reach.Uncovered, bounds+index.MaxFields+1
 	}
-	position, isEmpty, err := start.resolve(c, h.backend, cursor{reverse: iq.Reverse, bounds: bounds},
+	position, isEmpty, err := start.resolve(c, h.reads, cursor{reverse: iq.Reverse, bounds: bounds},
 		[]byte(x.Prefix), access.After(x.Prefix))
 	if err != nil {
 		return err
@@ -76,7 +76,7 @@ func (h listHandler) queryIndex(c *call, q *query, send listSink) error {
 		p.coverage = &coverage{isExact: true}
 		return h.sendEmptyList(c, p, send)
 	}
-	iq.Index, iq.AsOf, iq.Size = x.Definition, position.pinned, h.backend.NextSeq()
+	iq.Index, iq.AsOf, iq.Size = x.Definition, position.pinned, h.reads.NextSeq()
 	iq.Prefixes = c.auth.scope()
 	if start.from == nil {
 		p.size = position.pinned + 1
@@ -105,8 +105,8 @@ func (h listHandler) sendDocuments(c *call, iq ledger.IndexQuery, only []index.S
 	if !p.ndjson {
 		iq.MaxWork = c.queryWorkLimit()
 	}
-	walk, at := feed.Query(h.backend, iq, only...)
-	it := &filteredWalk{Walk: walk, c: c, reader: h.backend, filter: f, query: at}
+	walk, at := feed.Query(h.reads, iq, only...)
+	it := &filteredWalk{Walk: walk, c: c, reader: h.reads, filter: f, query: at}
 	p.next = func([]byte, uint64) string {
 		rest := at.From // the page does not include the current entry
 		if it.truncated {

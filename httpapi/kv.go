@@ -35,7 +35,7 @@ func (h kvHandler) getKey(c *call) error {
 			sel = ledger.Selector{}
 		}
 	}
-	e, err := h.backend.Peek(key, sel)
+	e, err := h.backend.Reads.Peek(key, sel)
 	if c.auth.isIndexKey(key) {
 		return hiddenIndexKey()
 	}

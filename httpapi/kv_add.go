@@ -63,10 +63,10 @@ func (c *call) appendBalances(dst []byte, cmd *ledger.Command, rc *ledger.Receip
 
 // peekCommitted reads the version that a seq in the result of a write selects.
 func (c *call) peekCommitted(key []byte, sel ledger.Selector) (*ledger.Entry, error) {
-	if sel.Seq >= c.backend.NextSeq() { // the leader's response can precede the entry
-		if err := c.backend.Barrier(c.req.deadlineContext()); err != nil {
+	if sel.Seq >= c.backend.Reads.NextSeq() { // the leader's response can precede the entry
+		if err := c.backend.Replica.Barrier(c.req.deadlineContext()); err != nil {
 			return nil, err
 		}
 	}
-	return c.backend.Peek(key, sel)
+	return c.backend.Reads.Peek(key, sel)
 }

@@ -194,18 +194,14 @@ func (h kvHandler) admitChecks(c *call, b *request.Batch) error {
 			return classifyError(err, false).atOp(b.IndexOfOp(i))
 		}
 	}
-	if isArchive(h.backend) {
-		return &problem{status: http.StatusMethodNotAllowed, code: codeReadOnly,
-			detail: "an archive may lack recent writes, so it cannot evaluate checks; send the batch to a member of the cluster"}
-	}
-	if ledger.FindCheckBeyond(b.Checks, h.backend.NextSeq()) < 0 {
+	if ledger.FindCheckBeyond(b.Checks, h.backend.Reads.NextSeq()) < 0 {
 		return nil
 	}
 	// The caller may have read from a node that is ahead of this one.
 	if err := c.read.awaitConsistency(&query{}); err != nil {
 		return err
 	}
-	size := h.backend.NextSeq()
+	size := h.backend.Reads.NextSeq()
 	if i := ledger.FindCheckBeyond(b.Checks, size); i >= 0 {
 		return badRequest("the seq of the check is beyond the end of the ledger, which has " +
 			strconv.FormatUint(size, 10) + " entries; use the as_of_seq of your read").atOp(b.IndexOfCheck(i))

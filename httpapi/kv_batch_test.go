@@ -207,7 +207,7 @@ type writableFixture struct {
 func newWritableFixture(t *testing.T) *writableFixture {
 	x := &writableFixture{ledgerFixture: newLedgerFixture(t)} // entry 0 is "first"
 	x.recordsTrees = true
-	x.api = New(Options{Backend: Always(x)})
+	x.api = New(Options{Backend: serving(x)})
 	return x
 }
 
@@ -301,7 +301,7 @@ func TestChecks(t *testing.T) {
 
 func TestChecksRequireReadAccess(t *testing.T) {
 	m := newModel()
-	ring, api := protectModel(t, m), New(Options{Backend: Always(m)})
+	ring, api := protectModel(t, m), New(Options{Backend: serving(m)})
 	for op, allowed := range map[string]bool{
 		`"check","key":"own/a","if_none_match":"*"`:                           true,
 		`"check","prefix":"own/","unchanged_since":0`:                         true,
@@ -354,13 +354,7 @@ func TestVerifyingClientProvesChecks(t *testing.T) {
 	}
 }
 
-type archivedModel struct{ *model }
-
-func (archivedModel) Archived() {}
-
-func (archivedModel) ReservedPrefix() string { return "" }
-
 func TestArchiveRejectsChecksAsReadOnly(t *testing.T) {
-	r := newTestServer(t, func(o *Options) { o.Backend = Always(archivedModel{newHistory("a")}) })
+	r := newTestServer(t, func(o *Options) { o.Backend = Always(archiveOf(newHistory("a"))) })
 	r.do("POST", "/v1/batch", `{"ops":[{"op":"check","key":"k0","if_match":0}]}`, asJSON).wantProblem(t, 405, codeReadOnly)
 }

@@ -59,7 +59,7 @@ func (h listHandler) getMany(c *call) error {
 			return err
 		}
 	}
-	size, _, err := pin.resolveSize(h.backend)
+	size, _, err := pin.resolveSize(h.reads)
 	if err == nil && size == 0 {
 		err = c.read.checkAvailable()
 	}
@@ -77,7 +77,7 @@ func (h listHandler) getMany(c *call) error {
 	}
 	w := listWriter{c: c, binary: prefersMediaType(c.req.Header, listwire.MediaType), asJSON: asJSON,
 		capacity: smallBytes, buf: c.resp.out[:0]}
-	if err := w.addVersions(h.backend, keys, size, maxValue); err != nil {
+	if err := w.addVersions(h.reads, keys, size, maxValue); err != nil {
 		return err
 	}
 	return w.close()

@@ -84,7 +84,7 @@ func TestGetManyRejectsInvalidRequests(t *testing.T) {
 // TestRequiredPosition uses a seq after the ledger was replaced by one in which that seq is another
 // version of the same key.
 func TestRequiredPosition(t *testing.T) {
-	original := newTestServer(t, func(o *Options) { o.Backend = Always(newHistory("a", "b", "c")) })
+	original := newTestServer(t, func(o *Options) { o.Backend = serving(newHistory("a", "b", "c")) })
 	_, at := describeVersions(t, original.do("POST", "/v1/get", `{"keys":[]}`, asJSON))
 	for _, request := range [][3]string{
 		{"POST", "/v1/get?as_of_seq=2&consistency=stale", `{"keys":["k0"]}`},
@@ -96,7 +96,7 @@ func TestRequiredPosition(t *testing.T) {
 	} {
 		for _, other := range []*model{newHistory("a", "b", "C"), newHistory("a")} {
 			size := other.NextSeq()
-			r := newTestServer(t, func(o *Options) { o.Backend = Always(other) })
+			r := newTestServer(t, func(o *Options) { o.Backend = serving(other) })
 			r.do(request[0], request[1], request[2], asJSON, ifPosition+": "+at).wantProblem(t, 409, codeHistoryChanged)
 			if other.NextSeq() != size {
 				t.Errorf("%s appended an entry", request[1])
@@ -109,7 +109,7 @@ func TestRequiredPosition(t *testing.T) {
 }
 
 func TestStreamRequiresPosition(t *testing.T) {
-	r := newTestServer(t, func(o *Options) { o.Backend = Always(newHistory("a", "b", "c")) })
+	r := newTestServer(t, func(o *Options) { o.Backend = serving(newHistory("a", "b", "c")) })
 	r.do("POST", "/v1/stream", putLine("k0", `,"if_match":2`), "Content-Type: "+mediaNDJSON,
 		ifPosition+": 2-0123456789abcdef").wantProblem(t, 409, codeHistoryChanged)
 }

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/integer"
-	"github.com/scribe-ledger/scribe/internal/server/capability"
 	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/command"
@@ -111,14 +110,13 @@ func (h kvHandler) getOutcome(c *call) error {
 	if err := c.read.awaitConsistency(&query{}); err != nil {
 		return err
 	}
-	owner, ok := h.backend.(capability.LedgerOwner)
-	if !ok {
+	if h.backend.Lookups == nil {
 		return &problem{status: http.StatusMethodNotAllowed, code: codeReadOnly,
 			detail: "an archive may lack recent writes, so it cannot report the outcome of an idempotency key; ask a member of the cluster"}
 	}
 	cmd := ledger.Command{IdempotencyKey: string(key)}
 	c.auth.setPrincipal(&cmd)
-	found, err := owner.Ledger().FindOutcome(cmd.IdempotencyKey)
+	found, err := h.backend.Lookups.FindOutcome(cmd.IdempotencyKey)
 	if err != nil {
 		return err
 	}
@@ -146,7 +144,7 @@ func (h kvHandler) getOutcome(c *call) error {
 // inspectWrite returns the balances among the entries of a write. It also checks that the caller's
 // prefixes cover their keys, because an earlier access key with the same name may have had others.
 func (h kvHandler) inspectWrite(c *call, rc *ledger.Receipt) (balances []string, _ error) {
-	it, err := h.backend.Entries(ledger.EntriesOptions{From: rc.FirstSeq, KeysOnly: true})
+	it, err := h.backend.Reads.Entries(ledger.EntriesOptions{From: rc.FirstSeq, KeysOnly: true})
 	if err != nil {
 		return nil, err
 	}
@@ -162,7 +160,7 @@ func (h kvHandler) inspectWrite(c *call, rc *ledger.Receipt) (balances []string,
 		if !integer.IsBalance(e.ContentType) || e.ValueSize > integer.MaxValueBytes || !c.auth.canReadValues() {
 			continue
 		}
-		if e, err = h.backend.Peek(e.Key, ledger.Selector{Kind: ledger.BySeq, Seq: e.Seq}); err != nil {
+		if e, err = h.backend.Reads.Peek(e.Key, ledger.Selector{Kind: ledger.BySeq, Seq: e.Seq}); err != nil {
 			return nil, err
 		}
 		if n, err := integer.ParseValue(e.Value); err == nil {

@@ -206,18 +206,20 @@ func TestSpellingOfHeadersDoesNotMatter(t *testing.T) {
 }
 
 // An asSentWriter stores the hash of a request as it was sent, as ledgers below feature level 8 did.
-type asSentWriter struct{ wiring.Backend }
+type asSentWriter struct{ httpapi.Writer }
 
 func (w asSentWriter) Write(ctx context.Context, cmd *ledger.Command) (ledger.Receipt, error) {
 	if cmd.Hashes != nil {
 		cmd.RequestHash, cmd.Hashes = cmd.Hashes.AsSent, nil
 	}
-	return w.Backend.Write(ctx, cmd)
+	return w.Writer.Write(ctx, cmd)
 }
 
 func TestRetryOfAWriteFromBeforeCanonicalHashes(t *testing.T) {
 	n := startNode(t)
-	n.serve(httpapi.New(httpapi.Options{Backend: httpapi.Always(asSentWriter{wiring.NewBackend(n.node)})}))
+	older := wiring.NewBackend(n.node)
+	older.Member.Writes = asSentWriter{n.node}
+	n.serve(httpapi.New(httpapi.Options{Backend: httpapi.Always(older)}))
 	anonymous := n.want(201, batchOf(someBatch), keyed("anonymous"))
 	n.want(422, batchOf(reencoded), keyed("anonymous"))
 	root := n.as("root", "admin", "")

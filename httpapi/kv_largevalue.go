@@ -23,7 +23,7 @@ const (
 // Corruption in the first chunk produces a normal error response. After that the status and length
 // have been sent, so the connection is aborted to keep the client from accepting a partial value.
 func (h kvHandler) streamValue(c *call, e *ledger.Entry, part request.ByteRange) error {
-	value := feed.ValueOf(h.backend, e)
+	value := feed.ValueOf(h.backend.Reads, e)
 	status := c.resp.addValueHeaders(e, part) // last use of e, which may pin the whole value in memory
 	defer value.Close()
 	return c.readReserved(streamedValueBytes, func() error { return h.sendChunks(c, status, value, part) })

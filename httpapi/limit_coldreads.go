@@ -3,13 +3,11 @@ package httpapi
 import (
 	"context"
 	"errors"
-	"reflect"
 	"slices"
 	"sync"
 
 	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
-	"github.com/scribe-ledger/scribe/internal/server/capability"
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
@@ -25,17 +23,11 @@ import (
 // coldReadsPerCaller is seven eighths of the default of objstore.RangesOptions.InFlight.
 const coldReadsPerCaller = 56
 
-// A coldReader is a backend that reads evicted segments. Its methods are those of ledger.Ledger.
-type coldReader interface {
-	IsStoreBusy() bool
-	NeedsStore(key []byte) bool
-}
-
 // A coldGate is the quota.Gate of a request, and holds its permission to read from a busy store.
 type coldGate struct {
 	slots *quota.Slots
 	req   *requestInfo
-	store coldReader // nil if the backend has no store
+	store ColdStore // nil while the node is closed
 
 	mu          sync.Mutex // guards the fields below; held during a wait, which concurrent reads share
 	isHeld      bool
@@ -52,39 +44,33 @@ var errMustUnwind = errors.New("the read must release its memory before it waits
 
 // A gatedBackend is a backend for the reads of one call. It is pooled with the call.
 type gatedBackend struct {
-	plain, gated         Backend
-	plainKeys, gatedKeys *subject.Keys // nil until a read needs them
+	plain, gated *Backend
+	gatedKeys    *subject.Keys // nil until a read needs them
 }
 
 // backendFor returns the backend for the handler of rt.
-func (c *call) backendFor(rt *route, plain Backend) Backend {
-	source, ok := plain.(capability.Gateable)
-	if !ok || rt.writes {
+func (c *call) backendFor(rt *route, plain *Backend) *Backend {
+	if plain.WithGate == nil || rt.writes {
 		return plain
 	}
-	if c.cached.plain == plain {
-		return c.cached.gated
+	if c.cached.plain != plain {
+		gated := *plain
+		gated.View = plain.WithGate(&c.usage.coldGate)
+		c.cached = gatedBackend{plain: plain, gated: &gated}
 	}
-
-	gated := source.WithGate(&c.usage.coldGate)
-	if reflect.TypeOf(gated) != reflect.TypeOf(plain) {
-		// The backend has inherited WithGate, whose result lacks the backend's own methods.
-		return plain
-	}
-	c.cached = gatedBackend{plain: plain, gated: gated.(Backend)}
 	return c.cached.gated
 }
 
 // gatedSubjectKeys is like subjectKeys for the call's backend. If that has a gate, so do the lookups of
 // the subjects' statuses.
 func (c *call) gatedSubjectKeys() (*subject.Keys, error) {
-	keys, err := subjectKeys(c.backend)
-	isGated := !c.req.route.writes && c.cached.plain == c.plain
+	keys, err := c.backend.subjectKeys()
+	isGated := c.backend != c.plain
 	if err != nil || !isGated {
 		return keys, err
 	}
-	if c.cached.plainKeys != keys {
-		c.cached.plainKeys, c.cached.gatedKeys = keys, keys.WithStatuses(c.backend)
+	if c.cached.gatedKeys == nil {
+		c.cached.gatedKeys = keys.WithStatuses(c.backend.Reads)
 	}
 	return c.cached.gatedKeys, nil
 }

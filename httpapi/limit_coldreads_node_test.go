@@ -205,27 +205,28 @@ func randomText(n int) string {
 	return text.String()
 }
 
-// busyNode and busyArchive report a busy store, and count the admissions of their reads.
-type (
-	busyNode struct {
-		wiring.Backend
-		admissions *atomic.Int64
-	}
-	busyArchive struct {
-		*readonly.Archive
-		admissions *atomic.Int64
-	}
-)
-
-func (busyNode) IsStoreBusy() bool    { return true }
-func (busyArchive) IsStoreBusy() bool { return true }
-
-func (b busyNode) WithGate(gate quota.Gate) any {
-	return busyNode{b.Gated(countingGate{gate, b.admissions}), b.admissions}
+// withBusyStore makes b report a busy store, and count the admissions of its reads.
+func withBusyStore(b *httpapi.Backend, admissions *atomic.Int64) *httpapi.Backend {
+	withGate := b.WithGate
+	b.Store = busyStore{b.Store}
+	b.WithGate = func(gate quota.Gate) httpapi.View { return withGate(countingGate{gate, admissions}) }
+	return b
 }
 
-func (b busyArchive) WithGate(gate quota.Gate) any {
-	return busyArchive{b.Archive.WithGate(countingGate{gate, b.admissions}).(*readonly.Archive), b.admissions}
+type busyStore struct{ httpapi.ColdStore }
+
+func (busyStore) IsStoreBusy() bool { return true }
+
+// wrapReads replaces the entry reader of b, with and without a gate.
+func wrapReads(b *httpapi.Backend, wrap func(httpapi.EntryReader) httpapi.EntryReader) *httpapi.Backend {
+	withGate := b.WithGate
+	b.Reads = wrap(b.Reads)
+	b.WithGate = func(gate quota.Gate) httpapi.View {
+		view := withGate(gate)
+		view.Reads = wrap(view.Reads)
+		return view
+	}
+	return b
 }
 
 // A countingGate counts the reads that are admitted for a client that has not gone.
@@ -404,7 +405,7 @@ func (f *coldFixture) requests(t *testing.T, api *httpapi.API, pick func(routeRe
 }
 
 // run checks the requests that pick selects from each route.
-func (f *coldFixture) run(t *testing.T, backend httpapi.Backend, pick func(routeReads) []string, check func(coldRequest)) {
+func (f *coldFixture) run(t *testing.T, backend *httpapi.Backend, pick func(routeReads) []string, check func(coldRequest)) {
 	for name, r := range f.requests(t, httpapi.New(httpapi.Options{Backend: httpapi.Always(backend)}), pick) {
 		t.Run(name, func(t *testing.T) {
 			r.t = t
@@ -438,13 +439,13 @@ func TestEveryReadRouteAgainstASlowStore(t *testing.T) {
 	})
 	t.Run("local", func(t *testing.T) {
 		f := startColdFixture(t, 64<<20, false)
-		backend := busyNode{wiring.NewBackend(f.root.node), &f.admissions}
+		backend := withBusyStore(wiring.NewBackend(f.root.node), &f.admissions)
 		f.run(t, backend, func(r routeReads) []string { return r.local }, coldRequest.checkLocal)
 		f.run(t, backend, cold, coldRequest.checkCached)
 	})
 	t.Run("cold", func(t *testing.T) {
 		f := startColdFixture(t, -1, false)
-		backend := busyNode{wiring.NewBackend(f.root.node), &f.admissions}
+		backend := withBusyStore(wiring.NewBackend(f.root.node), &f.admissions)
 		f.run(t, backend, cold, coldRequest.checkCold)
 		f.checkConnections(t, backend, cold)
 	})
@@ -461,8 +462,8 @@ func TestEveryReadRouteAgainstASlowStore(t *testing.T) {
 			}
 			return r.cold
 		}
-		f.run(t, busyArchive{archive, &f.admissions}, served, coldRequest.checkCold)
-		f.checkConnections(t, busyArchive{archive, &f.admissions}, served)
+		f.run(t, withBusyStore(httpapi.ArchiveBackend(archive), &f.admissions), served, coldRequest.checkCold)
+		f.checkConnections(t, withBusyStore(httpapi.ArchiveBackend(archive), &f.admissions), served)
 	})
 }
 
@@ -470,7 +471,7 @@ func TestEveryReadRouteAgainstASlowStore(t *testing.T) {
 // what it has built, so a read that waits for that memory must not keep the share.
 func TestReadWaitsForMemoryWithoutItsShare(t *testing.T) {
 	f := startColdFixture(t, -1, false)
-	api := httpapi.New(httpapi.Options{Backend: httpapi.Always(busyNode{wiring.NewBackend(f.root.node), &f.admissions})})
+	api := httpapi.New(httpapi.Options{Backend: httpapi.Always(withBusyStore(wiring.NewBackend(f.root.node), &f.admissions))})
 	q := stateproof.Question{Kind: stateproof.AskKeys, Values: true}
 	for i := range 200 {
 		q.Keys = append(q.Keys, stateproof.KeyAt{Key: fmt.Sprintf("t/old/%03d", i)})

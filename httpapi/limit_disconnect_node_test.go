@@ -70,7 +70,7 @@ type departingClients struct {
 	pending  sync.WaitGroup // the calls of HTTP/2
 }
 
-func (d departure) listen(t *testing.T, backend httpapi.Backend) *departingClients {
+func (d departure) listen(t *testing.T, backend *httpapi.Backend) *departingClients {
 	// No timeout can end a request in its client's place.
 	api := httpapi.New(httpapi.Options{Backend: httpapi.Always(backend), RequestTimeout: time.Hour, HeaderTimeout: time.Hour})
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -185,7 +185,7 @@ func (c *departingClients) expectStatus(r *http.Request, from *bufio.Reader) {
 
 // forAllDepartures runs check concurrently, because the server takes a moment to notice each
 // departure.
-func forAllDepartures(t *testing.T, backend httpapi.Backend, check func(*departingClients)) {
+func forAllDepartures(t *testing.T, backend *httpapi.Backend, check func(*departingClients)) {
 	var running sync.WaitGroup
 	for name, d := range departures() {
 		running.Go(func() {
@@ -215,7 +215,7 @@ func (r coldRequest) spellings() []coldRequest {
 
 // checkConnections checks, with every protocol, that the requests that pick selects stop when their
 // clients leave. They wait for their callers' shares, and so must never reach the store.
-func (f *coldFixture) checkConnections(t *testing.T, backend httpapi.Backend, pick func(routeReads) []string) {
+func (f *coldFixture) checkConnections(t *testing.T, backend *httpapi.Backend, pick func(routeReads) []string) {
 	f.store.reads.Store(0)
 	forAllDepartures(t, backend, func(c *departingClients) {
 		defer c.api.TakeColdShare("root")()

@@ -32,7 +32,7 @@ func TestStalledClientsDoNotStarvePuts(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				m := newModel()
 				m.put("a", strings.Repeat("x", 256<<10))
-				api := New(Options{Backend: Always(m), MaxInflightBytes: 2 << 20, BudgetWait: time.Second / 10})
+				api := New(Options{Backend: serving(m), MaxInflightBytes: 2 << 20, BudgetWait: time.Second / 10})
 				var clients sync.WaitGroup
 				for range 12 {
 					clients.Go(func() { api.ServeHTTP(slowWriter{httptest.NewRecorder(), 20 * time.Second}, request()) })
@@ -53,7 +53,7 @@ func TestStalledClientsDoNotStarvePuts(t *testing.T) {
 // for the budget.
 func TestSentResultsReleaseMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		api := New(Options{Backend: Always(newModel())})
+		api := New(Options{Backend: serving(newModel())})
 		all := claimBudget(t, api, api.opt.MaxInflightBytes)
 		q := resultQueue{claim: new(api.budget.Unread())}
 		added := make(chan error)
@@ -88,7 +88,7 @@ func (p *panicsOnce) Read([]byte) (int, error) {
 // TestPanicEndsOnlyItsStream covers panics in the reader and the committer, which net/http does not
 // recover.
 func TestPanicEndsOnlyItsStream(t *testing.T) {
-	api := New(Options{Backend: Always(hookedBackend{newModel(), func() { panic("a bug") }})})
+	api := New(Options{Backend: serving(hookedBackend{newModel(), func() { panic("a bug") }})})
 	for _, body := range []io.Reader{strings.NewReader(putLine("a", "")), &panicsOnce{}} {
 		response := httptest.NewRecorder()
 		api.ServeHTTP(response, streamOf(body))
@@ -121,7 +121,7 @@ func (p pipeListener) dial(context.Context, string, string) (net.Conn, error) {
 // the server is not reading it.
 func TestSlowCommitDoesNotTimeOutClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		server := New(Options{Backend: Always(hookedBackend{newModel(), func() { <-time.After(20 * time.Second) }})}).Server()
+		server := New(Options{Backend: serving(hookedBackend{newModel(), func() { <-time.After(20 * time.Second) }})}).Server()
 		server.Protocols = new(http.Protocols)
 		server.Protocols.SetUnencryptedHTTP2(true)
 		listener := make(pipeListener)

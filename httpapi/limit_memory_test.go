@@ -26,7 +26,7 @@ type meteredBackend struct {
 func newMeteredBackend(t *testing.T, maxRequestMemory int64) *meteredBackend {
 	b := &meteredBackend{model: newModel(), x: provenIndex{newLedgerFixture(t)}}
 	b.x.create("c")
-	b.api = New(Options{Backend: Always(b), MaxRequestMemory: maxRequestMemory})
+	b.api = New(Options{Backend: serving(b), MaxRequestMemory: maxRequestMemory})
 	t.Cleanup(func() {
 		if held := b.api.budget.Held(); held != 0 {
 			t.Errorf("%d bytes are still held", held)
@@ -148,7 +148,7 @@ func TestBatchIsNotDecodedBeforeItIsCharged(t *testing.T) {
 }
 
 func TestEvidenceIsChargedAndLimited(t *testing.T) {
-	api := New(Options{Backend: Always(newModel()), MaxRequestMemory: 3 << 20})
+	api := New(Options{Backend: serving(newModel()), MaxRequestMemory: 3 << 20})
 	c := &call{usage: usage{expansion: expansion{ctx: t.Context(), claim: api.budget.Expansion(0), gate: new(coldGate)}}}
 	c.req = requestInfo{Request: httptest.NewRequest(http.MethodGet, "/", nil), lease: &lease{auth: &c.auth}}
 	c.turn = scanTurn{queue: api.scans, req: &c.req}

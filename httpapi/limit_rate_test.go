@@ -19,7 +19,7 @@ func forwardedFor(address string) string { return "X-Forwarded-For: 6.6.6.6, " +
 
 // behindProxy returns an API that trusts httptest's default remote address as a proxy.
 func behindProxy(m *model, change func(*Options)) *API {
-	opt := Options{Backend: Always(m), TrustedProxies: []netip.Prefix{netip.MustParsePrefix("192.0.2.1/32")}}
+	opt := Options{Backend: serving(m), TrustedProxies: []netip.Prefix{netip.MustParsePrefix("192.0.2.1/32")}}
 	change(&opt)
 	return New(opt)
 }
@@ -189,7 +189,7 @@ func TestAudit(t *testing.T) {
 func BenchmarkWrongKey(b *testing.B) {
 	m := newModel()
 	protectModel(b, m)
-	api := New(Options{Backend: Always(m)})
+	api := New(Options{Backend: serving(m)})
 	r := httptest.NewRequest("GET", "/v1/kv/k", nil)
 	r.Header.Set("Authorization", "Bearer scribe_"+strings.Repeat("a", 52))
 	b.ReportAllocs()

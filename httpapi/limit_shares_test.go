@@ -42,8 +42,11 @@ type gatedStalledBackend struct {
 	gate quota.Gate
 }
 
-func (b gatedStalledBackend) WithGate(gate quota.Gate) any {
-	return gatedStalledBackend{b.stalledBackend, gate}
+// servingGated returns the Options.Backend of b, whose reads pass their client's gate.
+func (b *stalledBackend) servingGated() func() *Backend {
+	backend := backendOf(gatedStalledBackend{stalledBackend: b})
+	backend.WithGate = func(gate quota.Gate) View { return viewOf(gatedStalledBackend{b, gate}) }
+	return Always(backend)
 }
 
 func (b gatedStalledBackend) Peek(key []byte, sel ledger.Selector) (*ledger.Entry, error) {
@@ -84,7 +87,7 @@ func TestCallersShareABusyStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newStalledBackend()
 		b.put("hot", "v")
-		api := New(Options{Backend: Always(gatedStalledBackend{stalledBackend: b})})
+		api := New(Options{Backend: b.servingGated()})
 		read := func(ctx context.Context, address, key string) int {
 			defer func() { _ = recover() }() // http.ErrAbortHandler, if the client has gone
 			response := httptest.NewRecorder()
@@ -125,7 +128,7 @@ func TestWaitForTheShareTimesOut(t *testing.T) {
 			b := newStalledBackend()
 			defer close(b.open)
 			b.put("hot", "v")
-			api := New(Options{Backend: Always(gatedStalledBackend{stalledBackend: b})})
+			api := New(Options{Backend: b.servingGated()})
 			for range coldReadsPerCaller {
 				go api.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("GET", "/v1/kv/cold", nil))
 			}
@@ -147,7 +150,7 @@ func TestStartedResponseOutlastsTheWaitForTheShare(t *testing.T) {
 		defer close(b.open)
 		value := strings.Repeat("v", 2*maxUnstreamedBytes)
 		b.put("large", value)
-		api := New(Options{Backend: Always(gatedStalledBackend{stalledBackend: b})})
+		api := New(Options{Backend: b.servingGated()})
 		for range coldReadsPerCaller {
 			go api.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("GET", "/v1/kv/cold", nil))
 		}
@@ -203,7 +206,7 @@ func TestListsAndLargeWritesLetOthersPass(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				b := newStalledBackend()
-				api := New(Options{Backend: Always(b)})
+				api := New(Options{Backend: serving(b)})
 				var earlier int64
 				if c.other != nil {
 					earlier = 1

@@ -66,7 +66,7 @@ func (p *pipeServer) readReply(conn net.Conn) reply {
 
 func TestUploadsAreChargedAsTheyArrive(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newPipeServer(t, Options{Backend: Always(newModel())})
+		p := newPipeServer(t, Options{Backend: serving(newModel())})
 		for range 8 {
 			p.startUpload(32<<20, 1)
 		}
@@ -80,7 +80,7 @@ func TestNewestUploadIsEvicted(t *testing.T) {
 	const size, half = 768 << 10, 400 << 10
 	for request, header := range map[string]string{"PUT /v1/kv/new": "Content-Type: a/b", "POST /v1/stream": "Content-Type: " + mediaNDJSON} {
 		synctest.Test(t, func(t *testing.T) {
-			p := newPipeServer(t, Options{Backend: Always(newModel()), MaxInflightBytes: 1 << 20})
+			p := newPipeServer(t, Options{Backend: serving(newModel()), MaxInflightBytes: 1 << 20})
 			began, rejection := time.Now(), make(chan reply, 1)
 			older, newer := p.startUpload(size, half), p.startRequest(request, half, header, fmt.Sprint("Content-Length: ", size))
 			go func() { rejection <- p.readReply(newer) }()
@@ -101,7 +101,7 @@ func TestUnreadPagesDoNotExhaustBudget(t *testing.T) {
 		for i := range 100 {
 			m.put(fmt.Sprint(i), strings.Repeat("x", 10_000))
 		}
-		p := newPipeServer(t, Options{Backend: Always(m), MaxInflightBytes: 4 << 20})
+		p := newPipeServer(t, Options{Backend: serving(m), MaxInflightBytes: 4 << 20})
 		for range 12 {
 			p.startRequest("GET /v1/range", 0)
 		}
@@ -120,7 +120,7 @@ func TestValuesAreChargedBeforeTheyAreLoaded(t *testing.T) {
 		x.writeKey("big", tlog.OpPut, strings.Repeat("x", size))
 		x.seal()
 		x.runMaintenance(100)
-		p := newPipeServer(t, Options{Backend: Always(x), MaxInflightBytes: size})
+		p := newPipeServer(t, Options{Backend: serving(x), MaxInflightBytes: size})
 		defer claimBudget(t, p.api, size).Release()
 		for _, target := range []string{"range?limit=1", "range?where=a:1", "entries?from=1", "entries?prefix=b", "history/big?values=1", "watch?from=0"} {
 			var got reply
@@ -141,8 +141,8 @@ func TestListsOfLargeValuesShareTheBudget(t *testing.T) {
 			m.put("a", value)
 		}
 		var log bytes.Buffer
-		roomy := newPipeServer(t, Options{Backend: Always(m)})
-		tight := newPipeServer(t, Options{Backend: Always(m), MaxInflightBytes: 4 << 20, Logger: slog.New(slog.NewTextHandler(&log, nil))})
+		roomy := newPipeServer(t, Options{Backend: serving(m)})
+		tight := newPipeServer(t, Options{Backend: serving(m), MaxInflightBytes: 4 << 20, Logger: slog.New(slog.NewTextHandler(&log, nil))})
 		for range 3 {
 			tight.startRequest("GET /v1/entries", 0, asLines)
 		}
@@ -170,7 +170,7 @@ func TestSlowReadersDoNotPinMemtable(t *testing.T) {
 		}
 		e, _ := x.l.Get([]byte("m"), ledger.Selector{})
 		inMemtable := weak.Make(&e.Value[0])
-		p := newPipeServer(t, Options{Backend: Always(x)})
+		p := newPipeServer(t, Options{Backend: serving(x)})
 		slow := make(map[net.Conn]string)
 		for _, target := range []string{"range", "range?reverse=1", "entries?from=2", "history/a?values=1", "kv/m"} {
 			slow[p.startRequest("GET /v1/"+target, 0, asLines)] = p.readReply(p.startRequest("GET /v1/"+target, 0, asLines)).wantStatus(t, 200).body
@@ -210,7 +210,7 @@ func TestStreamsDoNotFillProposalQueue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := &queueCountingBackend{model: newModel(), open: make(chan struct{})}
 		// The condition gives each put a command of its own.
-		api, body := New(Options{Backend: Always(b)}), strings.Repeat(putLine("a", `,"idempotency_key":"k","if_match":0`), 512)
+		api, body := New(Options{Backend: serving(b)}), strings.Repeat(putLine("a", `,"idempotency_key":"k","if_match":0`), 512)
 		for range 16 {
 			go api.ServeHTTP(httptest.NewRecorder(), streamOf(strings.NewReader(body)))
 		}
@@ -249,7 +249,7 @@ func TestLongSearchDoesNotTimeOutClient(t *testing.T) {
 		for _, key := range []string{"a", "b", "a"} {
 			b.put(key, strings.Repeat("x", 100_000))
 		}
-		transport := &http.Transport{Protocols: new(http.Protocols), DialContext: newPipeServer(t, Options{Backend: Always(b)}).listener.dial}
+		transport := &http.Transport{Protocols: new(http.Protocols), DialContext: newPipeServer(t, Options{Backend: serving(b)}).listener.dial}
 		transport.Protocols.SetUnencryptedHTTP2(true)
 		request, _ := http.NewRequest("GET", "http://127.0.0.1/v1/entries?prefix=a", nil)
 		request.Header.Set("Accept", mediaNDJSON)

@@ -287,7 +287,7 @@ func (p *pacedReader) Read(b []byte) (int, error) {
 }
 
 func TestServerLimits(t *testing.T) {
-	s := New(Options{Backend: Always(newModel())}).Server()
+	s := New(Options{Backend: serving(newModel())}).Server()
 	if s.ReadTimeout <= 0 || s.IdleTimeout <= 0 || s.MaxHeaderBytes <= 0 || s.WriteTimeout != 0 {
 		t.Errorf("%+v", s)
 	}
@@ -347,7 +347,7 @@ func (blockingBarrier) Barrier(ctx context.Context) error {
 // request.
 func TestBarriersHaveADeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := New(Options{Backend: Always(blockingBarrier{newModel()}), RequestTimeout: 7 * time.Second})
+		a := New(Options{Backend: serving(blockingBarrier{newModel()}), RequestTimeout: 7 * time.Second})
 		for method, target := range map[string]string{"GET": "/v1/kv/a", "POST": "/v1/admin/seal"} {
 			w, began := httptest.NewRecorder(), time.Now()
 			if a.ServeHTTP(w, httptest.NewRequest(method, target, nil)); w.Code != 503 || time.Since(began) != 7*time.Second {

@@ -82,7 +82,7 @@ func (h kvHandler) writeSingle(c *call, cmd *ledger.Command) (rc ledger.Receipt,
 	if err := c.admitConditions(cmd); err != nil {
 		return rc, err
 	}
-	write := func(ctx context.Context) { rc, err = h.backend.Write(ctx, cmd) }
+	write := func(ctx context.Context) { rc, err = h.backend.Member.Writes.Write(ctx, cmd) }
 	if err := c.writeInTurn(largeSlotsOf(cmd), write, h.writes.large); err != nil {
 		return rc, err
 	}
@@ -97,7 +97,7 @@ func (h kvHandler) writeListed(c *call, commands []*ledger.Command) (results []l
 		pools = []*quota.Slots{h.writes.listed}
 	}
 
-	write := func(ctx context.Context) { results = h.backend.WriteAll(ctx, commands) }
+	write := func(ctx context.Context) { results = h.backend.Member.Writes.WriteAll(ctx, commands) }
 	err = c.writeInTurn(len(commands), write, pools...)
 	return results, err
 }

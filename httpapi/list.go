@@ -130,12 +130,12 @@ func sendList(c *call, it *filteredWalk, p page, checkEmpty func() error) error 
 
 // sendEmptyList sends a list with no entries, or returns an error if the ledger is unavailable.
 func (h listHandler) sendEmptyList(c *call, p page, send listSink) error {
-	if h.backend.NextSeq() == 0 {
+	if h.reads.NextSeq() == 0 {
 		if err := c.read.checkAvailable(); err != nil {
 			return err
 		}
 	}
-	return send(&filteredWalk{Walk: feed.Entries(h.backend, 0, 0, true), c: c, reader: h.backend}, p)
+	return send(&filteredWalk{Walk: feed.Entries(h.reads, 0, 0, true), c: c, reader: h.reads}, p)
 }
 
 // addLines adds up to limit entries as NDJSON, or all entries if limit is 0. NDJSON has no cursor,

@@ -13,7 +13,7 @@ type listFacts struct {
 // addTo adds the header X-Scribe-List. The page's state must be fixed, so that the ledger's end does
 // not precede it.
 func (f *listFacts) addTo(c *call) {
-	end := c.read.pointAt(c.backend.NextSeq())
+	end := c.read.pointAt(c.backend.Reads.NextSeq())
 	if !end.tagged {
 		return
 	}

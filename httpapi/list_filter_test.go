@@ -103,7 +103,7 @@ func TestFilteredLinesEndAtTheirLimit(t *testing.T) {
 	}
 	response, request := httptest.NewRecorder(), httptest.NewRequest("GET", "/v1/entries?prefix=b&limit=1", nil)
 	request.Header.Set("Accept", mediaNDJSON)
-	New(Options{Backend: Always(b)}).ServeHTTP(response, request)
+	New(Options{Backend: serving(b)}).ServeHTTP(response, request)
 	if !strings.HasPrefix(response.Body.String(), `{"seq":1,`) || b.walk.steps != 1 {
 		t.Errorf("%d steps for %s", b.walk.steps, response.Body)
 	}

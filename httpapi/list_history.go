@@ -70,7 +70,7 @@ func (h listHandler) listHistory(c *call, q *query, send listSink) error {
 	if err := c.read.checkResumePoint(at); err != nil {
 		return err
 	}
-	exists, err := h.backend.Exists(key)
+	exists, err := h.reads.Exists(key)
 	if err != nil {
 		return err
 	}
@@ -88,7 +88,7 @@ func (h listHandler) listHistory(c *call, q *query, send listSink) error {
 	p.next = func(_ []byte, lastSeq uint64) string { return strconv.FormatUint(lastSeq+1-cursorOffset, 10) }
 	end = min(end, before)
 	needsValues := p.values || len(f.Fields) > 0
-	it := &filteredWalk{c: c, reader: h.backend}
+	it := &filteredWalk{c: c, reader: h.reads}
 	if isReverse {
 		it.order = oldestFirst
 		if it.Walk, err = h.walkOldestFirst(key, at, end, &f, needsValues); err != nil {
@@ -96,7 +96,7 @@ func (h listHandler) listHistory(c *call, q *query, send listSink) error {
 		}
 	} else {
 		it.order = newestFirst
-		it.Walk = feed.History(h.backend, key, end, needsValues)
+		it.Walk = feed.History(h.reads, key, end, needsValues)
 	}
 	if !f.MatchesAll() {
 		it.filter = &f
@@ -107,7 +107,7 @@ func (h listHandler) listHistory(c *call, q *query, send listSink) error {
 // walkOldestFirst walks the versions of key from the resume point, which may be nil, and the filter's
 // lower time bound up to the seq end.
 func (h listHandler) walkOldestFirst(key []byte, at *resumePoint, end uint64, f *listFilter, values bool) (*feed.Walk, error) {
-	from, err := seekFromTime(h.backend, f, 0)
+	from, err := seekFromTime(h.reads, f, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -115,7 +115,7 @@ func (h listHandler) walkOldestFirst(key []byte, at *resumePoint, end uint64, f 
 		from = max(from, at.Size)
 	}
 	only := &ledger.Selection{Spans: []ledger.KeySpan{{Start: key, End: append(slices.Clip(key), 0)}}}
-	return feed.Selected(h.backend, only, from, min(end, h.backend.NextSeq()), !values), nil
+	return feed.Selected(h.reads, only, from, min(end, h.reads.NextSeq()), !values), nil
 }
 
 // findHistoryEnd returns the seq below which versions are visible at the read point and were
@@ -128,12 +128,12 @@ func (h listHandler) findHistoryEnd(c *call, at *pin, f *listFilter) (end uint64
 	}
 	end = math.MaxUint64
 	if at.bySeq || at.byTime {
-		end, _, err = at.resolveSize(h.backend)
+		end, _, err = at.resolveSize(h.reads)
 	}
 	if f.To == nil || err != nil {
 		return end, err
 	}
-	written, err := h.backend.SeqAtTime(*f.To - 1)
+	written, err := h.reads.SeqAtTime(*f.To - 1)
 	return min(end, written), err
 }
 
@@ -171,29 +171,29 @@ func (h listHandler) listEntries(c *call, q *query, send listSink) error {
 		return err
 	}
 	c.read.noticeBeyondEnd(from)
-	if from, err = seekFromTime(h.backend, &f, from); err != nil {
+	if from, err = seekFromTime(h.reads, &f, from); err != nil {
 		return err
 	}
-	if from >= h.backend.NextSeq() {
+	if from >= h.reads.NextSeq() {
 		if err := c.read.checkDecided(nil, nil); err != nil {
 			return err
 		}
 		return h.sendEmptyList(c, p, send)
 	}
-	end, err := findFeedEnd(c, h.backend, &f)
+	end, err := findFeedEnd(c, h.reads, &f)
 	if err != nil {
 		return err
 	}
 	p.positions = true
 	p.next = func(_ []byte, lastSeq uint64) string { return strconv.FormatUint(lastSeq+1, 10) }
-	found, err := findCandidates(c, h.backend, &f, f.Prefix, access.After(string(f.Prefix)), from, end)
+	found, err := findCandidates(c, h.reads, &f, f.Prefix, access.After(string(f.Prefix)), from, end)
 	if err != nil {
 		return err
 	}
-	it := walkFeed(c, h.backend, from, end, &f, p.values)
+	it := walkFeed(c, h.reads, from, end, &f, p.values)
 	p.index = found.index
 	if p.index != "" {
-		it.Walk = found.bySeq(h.backend)
+		it.Walk = found.bySeq(h.reads)
 	}
 	return send(it, p)
 }

@@ -33,7 +33,7 @@ func (h listHandler) listRange(c *call, q *query, send listSink) error {
 	if err := c.read.awaitConsistency(q); err != nil {
 		return err
 	}
-	position, isEmpty, err := start.resolve(c, h.backend, cursor{reverse: opts.Reverse, bounds: boundsHash(opts.Start, opts.End)},
+	position, isEmpty, err := start.resolve(c, h.reads, cursor{reverse: opts.Reverse, bounds: boundsHash(opts.Start, opts.End)},
 		opts.Start, opts.End)
 	if err != nil {
 		return err
@@ -53,19 +53,19 @@ func (h listHandler) listRange(c *call, q *query, send listSink) error {
 		return h.sendEmptyList(c, p, send)
 	}
 	p.next = func(lastKey []byte, _ uint64) string { return position.continueAt(c, lastKey) }
-	since, asOf, err := f.narrowScan(h.backend, position.pinned)
+	since, asOf, err := f.narrowScan(h.reads, position.pinned)
 	if err != nil {
 		return err
 	}
 	opts.Since, opts.AsOf = since, asOf
-	found, err := findCandidates(c, h.backend, &f, opts.Start, opts.End, since, asOf+1)
+	found, err := findCandidates(c, h.reads, &f, opts.Start, opts.End, since, asOf+1)
 	if err != nil {
 		return err
 	}
-	it := &filteredWalk{Walk: feed.Scan(h.backend, opts, c.auth.visibleSpans(opts.Start, opts.End)), c: c, reader: h.backend, filter: &f}
+	it := &filteredWalk{Walk: feed.Scan(h.reads, opts, c.auth.visibleSpans(opts.Start, opts.End)), c: c, reader: h.reads, filter: &f}
 	p.index = found.index
 	if p.index != "" {
-		it.Walk = found.byKey(h.backend, asOf, opts.Reverse)
+		it.Walk = found.byKey(h.reads, asOf, opts.Reverse)
 	}
 	return send(it, p)
 }

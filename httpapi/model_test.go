@@ -21,7 +21,7 @@ import (
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// model is a Backend that implements everything in the simplest way, regardless of speed. Time
+// model is a fakeMember that implements everything in the simplest way, regardless of speed. Time
 // advances by one microsecond per entry.
 type model struct {
 	mu      sync.Mutex

@@ -24,7 +24,7 @@ func TestRejectedByTLS(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	server := New(Options{Backend: Always(newModel())}).Port(httpserver.Options{
+	server := New(Options{Backend: serving(newModel())}).Port(httpserver.Options{
 		TLS: &tls.Config{Certificates: s.TLS.Certificates, ClientAuth: tls.RequireAnyClientCert}})
 	served := make(chan error, 1)
 	go func() { served <- server.Serve(l) }()
@@ -90,7 +90,7 @@ func (d *deadlineCounter) SetWriteDeadline(time.Time) error { d.set++; return ni
 
 // TestDeadlinesOfHTTP2 checks that every response gets a deadline, in both HTTP/1.1 and HTTP/2.
 func TestDeadlinesOfHTTP2(t *testing.T) {
-	a := New(Options{Backend: func() Backend { return nil }})
+	a := New(Options{Backend: serving(newModel())})
 	for major, want := range map[int]int{1: 3, 2: 3} {
 		w := &deadlineCounter{ResponseWriter: httptest.NewRecorder()}
 		ctx := t.Context()

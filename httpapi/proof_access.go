@@ -34,7 +34,7 @@ func (h kvHandler) proveAccess(c *call) error {
 	if c.auth.principal == nil {
 		return &problem{status: http.StatusNotFound, code: codeNoRoute, detail: "the ledger has no access keys"}
 	}
-	own, err := h.backend.Get(c.auth.keys.EntryKey(c.auth.principal.Name), ledger.Selector{})
+	own, err := h.backend.Reads.Get(c.auth.keys.EntryKey(c.auth.principal.Name), ledger.Selector{})
 	if errors.As(err, new(*ledger.NotFoundError)) {
 		return &problem{status: http.StatusServiceUnavailable, code: codeNotReady,
 			detail: "this node does not have the entry of your access key; retry, or use another node"}
@@ -47,11 +47,11 @@ func (h kvHandler) proveAccess(c *call) error {
 		return err
 	}
 	cover := new(checkpointWait).cover(c)
-	ownProof, err := portableProof(h.backend, own.Key, own.Seq, cover)
+	ownProof, err := portableProof(h.backend.Proofs, own.Key, own.Seq, cover)
 	if err != nil {
 		return err
 	}
-	firstProof, err := portableProof(h.backend, first.Key, first.Seq, cover)
+	firstProof, err := portableProof(h.backend.Proofs, first.Key, first.Seq, cover)
 	if err != nil {
 		return err
 	}
@@ -84,7 +84,7 @@ func (h kvHandler) findFirstAccessKey(keys *access.Table, e *ledger.Entry) (*led
 // findFirstAccessKey, it may have to read every segment before that entry.
 func (h kvHandler) searchFirstAccessKey(keys *access.Table) (*ledger.Entry, error) {
 	only := privacy.SelectPrefixes(string(keys.EntryKey("")))
-	it, err := h.backend.Entries(ledger.EntriesOptions{Only: only, KeysOnly: true})
+	it, err := h.backend.Reads.Entries(ledger.EntriesOptions{Only: only, KeysOnly: true})
 	if err != nil {
 		return nil, err
 	}
@@ -100,7 +100,7 @@ func (h kvHandler) searchFirstAccessKey(keys *access.Table) (*ledger.Entry, erro
 
 // oldestVersion returns the key, seq and principal of the oldest version of key, or nil.
 func (h kvHandler) oldestVersion(key []byte) (oldest *ledger.Entry, _ error) {
-	it, err := h.backend.History(key, math.MaxUint64, false)
+	it, err := h.backend.Reads.History(key, math.MaxUint64, false)
 	if err != nil {
 		return nil, err
 	}

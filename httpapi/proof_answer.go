@@ -42,14 +42,14 @@ func (h proofHandler) proveAnswer(c *call) error {
 	if r.InLedgerTree && (r.IncludedValues || r.Question != nil) {
 		return badRequest("ledger_tree cannot be combined with values or a question")
 	}
-	if _, ok := h.backend.(AnswerProver); !ok && (r.IncludedValues || r.InLedgerTree) { // A client would retry after cannot_sign.
+	if h.backend.Extracts == nil && (r.IncludedValues || r.InLedgerTree) { // A client would retry after cannot_sign.
 		return proofUnavailable("this server does not support it")
 	}
 	q, began := cmp.Or(r.Question, new(stateproof.Question)), c.auth.clusterTime()
 	if err := c.auth.checkQuestion(q); err != nil {
 		return err
 	}
-	if !q.Stale || q.AtLeast > h.backend.NextSeq() {
+	if !q.Stale || q.AtLeast > h.backend.Reads.NextSeq() {
 		params = query{} // The signature does not cover the parameters, so they alone allow no stale read.
 	}
 	var times []int64
@@ -104,7 +104,7 @@ func (h proofHandler) sendAnswer(c *call, opts prove.AnswerOptions, began time.T
 	needsErasures := c.subjects.hasOmittedErased || (q.Kind == stateproof.AskQuery && !q.Values)
 	if canRepeat && (isClaimEarly || (needsErasures && c.hasStatusesAfter(statement.Checkpoint.Size))) {
 		c.turn.end()
-		return h.sendAnswer(c, opts, began, h.backend.NextSeq()-1)
+		return h.sendAnswer(c, opts, began, h.backend.Reads.NextSeq()-1)
 	}
 	if facts.coverage.isOnlyErased() && !isClaimEarly {
 		if err := c.signOnlyErased(a, statement); err != nil {
@@ -137,7 +137,7 @@ func (az *authorization) checkQuestion(q *stateproof.Question) error {
 // prepareQuery sets opts.Index and opts.Query, which fills in facts.
 func (h proofHandler) prepareQuery(c *call, opts *prove.AnswerOptions, facts *listFacts) error {
 	q := opts.Question
-	x, err := findReadyIndex(c, h.backend.Indexes(), q.Index)
+	x, err := findReadyIndex(c, h.backend.Reads.Indexes(), q.Index)
 	if err != nil {
 		return err
 	}
@@ -157,10 +157,10 @@ func (h proofHandler) prepareQuery(c *call, opts *prove.AnswerOptions, facts *li
 	reach := x.Reach(terms)
 	opts.Index, opts.Query = x.Definition, func(size uint64) (prove.QueryExtractOptions, error) {
 		page := prove.QueryExtractOptions{Limit: int(q.Limit), Bytes: opts.Bytes, Query: ledger.IndexQuery{Index: x.Definition, Span: rows,
-			Supplement: x.Supplement, Reach: reach.Results, Size: h.backend.NextSeq(), AsOf: size - 1, History: q.Superseded, Reverse: q.Reverse,
+			Supplement: x.Supplement, Reach: reach.Results, Size: h.backend.Reads.NextSeq(), AsOf: size - 1, History: q.Superseded, Reverse: q.Reverse,
 			Prefixes: c.auth.scope(), KeysOnly: true, MaxWork: c.queryWorkLimit(), Yield: c.turn.yield}}
 		facts.isDistinct, page.Query.OnSiblings = true, func() { facts.isDistinct = false }
-		if now := h.backend.Indexes().Find(q.Index); now == nil || now.ID != x.ID || now.Supplement != x.Supplement {
+		if now := h.backend.Reads.Indexes().Find(q.Index); now == nil || now.ID != x.ID || now.Supplement != x.Supplement {
 			return page, errIndexChanged
 		}
 		if !x.Supplement.Exists || len(q.Cursor) > 0 {
@@ -179,18 +179,17 @@ func (h proofHandler) prepareQuery(c *call, opts *prove.AnswerOptions, facts *li
 // buildAnswer answers a request within the caller's rights. Unless it is lagging, this node must have
 // every relevant write that was acknowledged before began.
 func (c *call) buildAnswer(opts prove.AnswerOptions, began time.Time, cover prove.Cover) (*stateproof.Answer, *stateproof.Statement, error) {
-	node, ok := c.backend.(AnswerProver)
-	if !ok {
+	if c.backend.Extracts == nil {
 		return nil, nil, cannotSign()
 	}
-	keys := node.SigningKeys()
+	keys := c.backend.Member.Signer.SigningKeys()
 	if len(keys) == 0 && opts.Question != nil {
 		wait, cancel := c.req.waitContext()
 		defer cancel()
-		if _, err := c.backend.Covering(wait, 0); err != nil { // A new or restored ledger is about to get its key.
+		if _, err := c.backend.Replica.Covering(wait, 0); err != nil { // A new or restored ledger is about to get its key.
 			return nil, nil, err
 		}
-		if keys = node.SigningKeys(); len(keys) == 0 {
+		if keys = c.backend.Member.Signer.SigningKeys(); len(keys) == 0 {
 			return nil, nil, cannotSign()
 		}
 	}
@@ -198,7 +197,7 @@ func (c *call) buildAnswer(opts prove.AnswerOptions, began time.Time, cover prov
 		return nil, nil, err
 	}
 	opts.Scope, opts.Values = c.auth.scope(), c.auth.canReadValues()
-	found, err := node.ProveAnswer(opts, cover)
+	found, err := c.backend.Extracts.ProveAnswer(opts, cover)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -210,7 +209,7 @@ func (c *call) buildAnswer(opts prove.AnswerOptions, began time.Time, cover prov
 		return a, s, nil
 	}
 	// The keys can have changed during the wait for the checkpoint.
-	if keys = node.SigningKeys(); len(keys) == 0 || keys[0].Origin() != s.Checkpoint.Origin {
+	if keys = c.backend.Member.Signer.SigningKeys(); len(keys) == 0 || keys[0].Origin() != s.Checkpoint.Origin {
 		return nil, nil, cannotSign()
 	}
 	if !opts.Lagging {
@@ -223,7 +222,7 @@ func (c *call) buildAnswer(opts prove.AnswerOptions, began time.Time, cover prov
 
 // signOnlyErased adds the claim that every uncovered document is erased to a result of buildAnswer.
 func (c *call) signOnlyErased(a *stateproof.Answer, s *stateproof.Statement) error {
-	lines, err := sign.Answer(s.AppendOnlyErased(nil), c.backend.(AnswerProver).SigningKeys()...)
+	lines, err := sign.Answer(s.AppendOnlyErased(nil), c.backend.Member.Signer.SigningKeys()...)
 	a.Signatures += s.MarkOnlyErased(lines)
 	return err
 }

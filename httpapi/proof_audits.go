@@ -10,7 +10,6 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/security/cosig"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
-	"github.com/scribe-ledger/scribe/internal/server/capability"
 	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
@@ -40,7 +39,9 @@ func readAuditRequest(c *call) (r auditRequest, key cosig.Key, _ error) {
 	return r, key, c.read.awaitConsistency(&query{})
 }
 
-func (h proofHandler) signingState() *sign.State { return cmp.Or(h.backend.Signing(), new(sign.State)) }
+func (h proofHandler) signingState() *sign.State {
+	return cmp.Or(h.backend.Tree.Signing(), new(sign.State))
+}
 
 // recordAudit serves POST /v1/audits.
 func (h proofHandler) recordAudit(c *call) error {
@@ -53,10 +54,6 @@ func (h proofHandler) recordAudit(c *call) error {
 	if err != nil {
 		return err
 	}
-	node, ok := h.backend.(capability.AuditRecorder)
-	if !ok {
-		return &problem{status: http.StatusMethodNotAllowed, code: codeReadOnly, detail: "send the confirmation to a member of the cluster"}
-	}
 	state := h.signingState()
 	confirmed, _, err := key.Open(r.Checkpoint)
 	if err != nil || len(r.Checkpoint) > sign.MaxAuditBytes {
@@ -65,13 +62,13 @@ func (h proofHandler) recordAudit(c *call) error {
 	if _, _, err := key.Open(state.Shown.Note); err == nil {
 		return badRequest("this key is a witness of the ledger, so it cannot also be an auditor")
 	}
-	root, _, _, err := h.backend.Consistency(confirmed.Size, confirmed.Size)
+	root, _, _, err := h.backend.Tree.Consistency(confirmed.Size, confirmed.Size)
 	if err != nil && !errors.Is(err, merkle.ErrRange) {
 		return err
 	} else if err != nil || root != confirmed.Root || confirmed.Origin != state.Origin {
 		return badRequest("the checkpoint is not one of this ledger under its current origin")
 	}
-	if err := node.RecordAudit(c.req.deadlineContext(), sign.Audit{Auditor: key.String(), Principal: c.auth.principalName(), Note: r.Checkpoint}); err != nil {
+	if err := h.backend.Member.Signer.RecordAudit(c.req.deadlineContext(), sign.Audit{Auditor: key.String(), Principal: c.auth.principalName(), Note: r.Checkpoint}); err != nil {
 		return err
 	}
 	c.resp.send(http.StatusNoContent, nil)
@@ -93,7 +90,7 @@ func (h proofHandler) listAudits(c *call) error {
 		audits = append(audits, map[string]any{"auditor": a.Auditor, "checkpoint": a.Note, "tree_size": confirmed.Size,
 			"time": string(jsonenc.AppendTime(nil, at.UnixMicro()))})
 	}
-	return c.resp.encodeJSON(http.StatusOK, map[string]any{"tree_size": h.backend.NextSeq(), "audits": audits})
+	return c.resp.encodeJSON(http.StatusOK, map[string]any{"tree_size": h.backend.Reads.NextSeq(), "audits": audits})
 }
 
 // proveAudit serves POST /v1/proof/audit.
@@ -105,7 +102,7 @@ func (h proofHandler) proveAudit(c *call) error {
 	if len(r.Seqs) == 0 || len(r.Seqs) > stateproof.MaxLimit {
 		return badRequest(fmt.Sprintf("seqs must have 1 to %d items", stateproof.MaxLimit))
 	}
-	node, err := c.extractor()
+	extracts, err := c.extractor()
 	if err != nil {
 		return err
 	}
@@ -118,7 +115,7 @@ func (h proofHandler) proveAudit(c *call) error {
 	if last := slices.Max(r.Seqs); last >= size {
 		return notConfirmed(fmt.Sprintf("%s has confirmed %d entries, but not yet entry %d", key.Name(), size, last))
 	}
-	if isHidden, err := node.Extracts().HideFollowing(c.req.deadlineContext(), r.Seqs[0], size, node.RecordExtract); err != nil || !isHidden {
+	if isHidden, err := extracts.HideFollowing(c.req.deadlineContext(), r.Seqs[0], size, h.backend.Member.Signer.RecordExtract); err != nil || !isHidden {
 		return cmp.Or[error](extractError(err), notConfirmed("a proof under this confirmation would show the hashes of too few other entries; wait for the next one"))
 	}
 	if err := c.admitScan(); err != nil {
@@ -126,7 +123,7 @@ func (h proofHandler) proveAudit(c *call) error {
 	}
 	c.resp.out = append(jsonenc.AppendString(append(c.resp.out[:0], `{"checkpoint":`...), audits[i].Note), `,"proofs":[`...)
 	for _, seq := range r.Seqs {
-		proof, err := node.Ledger().Inclusion(seq, size)
+		proof, err := h.backend.Lookups.Inclusion(seq, size)
 		if err = cmp.Or(err, c.turn.yield()); err != nil {
 			return err
 		}

@@ -27,7 +27,7 @@ func (h proofHandler) getCheckpoint(c *call) error {
 	if err := c.read.awaitConsistency(&q); err != nil {
 		return err
 	}
-	if size := h.backend.NextSeq(); current && size > 0 && !c.read.canLag() {
+	if size := h.backend.Reads.NextSeq(); current && size > 0 && !c.read.canLag() {
 		signed, err := c.read.awaitCheckpoint(size - 1)
 		if err != nil {
 			return err
@@ -59,17 +59,17 @@ func (h proofHandler) getCheckpoint(c *call) error {
 func (h proofHandler) getVerifierKeys(c *call) error {
 	// A lagging member may have outdated keys, or none. If it has keys but no leader, it returns
 	// the keys that it has.
-	if known := h.backend.Signing() != nil; !known || h.backend.Status().Leader != 0 {
+	if known := h.backend.Tree.Signing() != nil; !known || h.backend.Status.Status().Leader != 0 {
 		wait, cancel := c.req.waitContext()
 		defer cancel()
-		if err := h.backend.Barrier(wait); err != nil && !known {
+		if err := h.backend.Replica.Barrier(wait); err != nil && !known {
 			return err
 		}
 	}
 	if err := h.awaitOwnSigningKey(c); err != nil {
 		return err
 	}
-	state := h.backend.Signing()
+	state := h.backend.Tree.Signing()
 	if state == nil {
 		state = c.read.awaitSigningState()
 	}
@@ -89,14 +89,14 @@ func (h proofHandler) getVerifierKeys(c *call) error {
 // awaitOwnSigningKey waits while the ledger still has the signing key of the cluster from which it
 // was restored or recovered. A client that saved that key could not verify later checkpoints.
 func (h proofHandler) awaitOwnSigningKey(c *call) error {
-	cluster := h.backend.Status().ClusterID
-	if !h.backend.Signing().Inherited(cluster) {
+	cluster := h.backend.Status.Status().ClusterID
+	if !h.backend.Tree.Signing().Inherited(cluster) {
 		return nil
 	}
 	wait, cancel := c.req.waitContext()
 	defer cancel()
 	// The new key is enough. Witnesses cannot cosign a checkpoint until they have been given it.
-	if _, err := h.backend.Covering(wait, 0); err != nil && h.backend.Signing().Inherited(cluster) {
+	if _, err := h.backend.Replica.Covering(wait, 0); err != nil && h.backend.Tree.Signing().Inherited(cluster) {
 		return err
 	}
 	return nil
@@ -105,19 +105,19 @@ func (h proofHandler) awaitOwnSigningKey(c *call) error {
 // awaitSigningState returns the ledger's signing state. A new ledger becomes ready shortly before
 // its first signature, so this waits for that signature.
 func (rs *readState) awaitSigningState() *sign.State {
-	if state := rs.backend.Signing(); rs.localOnly || (state != nil && state.Shown.Note != "") {
+	if state := rs.backend.Tree.Signing(); rs.localOnly || (state != nil && state.Shown.Note != "") {
 		return state
 	}
 	wait, cancel := rs.req.waitContext()
 	defer cancel()
-	_, _ = rs.backend.Covering(wait, 0) // the signing state reflects the outcome
-	return rs.backend.Signing()
+	_, _ = rs.backend.Replica.Covering(wait, 0) // the signing state reflects the outcome
+	return rs.backend.Tree.Signing()
 }
 
 // awaitSignedIfEmpty waits for the first signature of an empty ledger. checkpointFor cannot request
 // that signature, because there is no entry to cover.
 func (rs *readState) awaitSignedIfEmpty() error {
-	if rs.backend.NextSeq() > 0 {
+	if rs.backend.Reads.NextSeq() > 0 {
 		return nil
 	}
 	if state := rs.awaitSigningState(); (state == nil || state.Shown.Note == "") && rs.requiresSignature() {

@@ -23,7 +23,7 @@ func newVersionedFixture(t *testing.T, versions int, inTree bool) *ledgerFixture
 	x := newLedgerFixture(t)
 	x.sealBytes, x.recordsTrees = 1<<30, inTree
 	x.restart()
-	x.api = New(Options{Backend: func() Backend { return x }})
+	x.api = New(Options{Backend: serving(x)})
 	var cmd ledger.Command
 	for i := range versions * versionedKeys {
 		cmd.Ops = append(cmd.Ops, ledger.WriteOp{Op: tlog.OpPut, Key: fmt.Appendf(nil, "k%d", i%versionedKeys)})

@@ -51,7 +51,7 @@ func (h subjectHandler) proveErasure(c *call) error {
 
 // buildReceipt returns the receipt for a subject's newest status.
 func (h subjectHandler) buildReceipt(c *call, id erasure.SubjectID) (*erasureReceipt, error) {
-	e, _, err := findErasure(h.backend, id)
+	e, _, err := findErasure(h.backend.Reads, id)
 	if err != nil {
 		return nil, err
 	}
@@ -60,10 +60,10 @@ func (h subjectHandler) buildReceipt(c *call, id erasure.SubjectID) (*erasureRec
 		return nil, err
 	}
 	r := &erasureReceipt{Format: receiptFormat, SubjectID: id, Status: string(e.Value)}
-	if r.Proof, err = portableProof(h.backend, e.Key, e.Seq, func(uint64) (sign.Signed, error) { return signed, nil }); err != nil {
+	if r.Proof, err = portableProof(h.backend.Proofs, e.Key, e.Seq, func(uint64) (sign.Signed, error) { return signed, nil }); err != nil {
 		return nil, proofError(err)
 	}
-	r.VerifierKey, err = newestSigner(h.backend.Signing(), signed.Note)
+	r.VerifierKey, err = newestSigner(h.backend.Tree.Signing(), signed.Note)
 	return r, err
 }
 

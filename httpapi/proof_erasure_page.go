@@ -35,7 +35,7 @@ func (h subjectHandler) proveErasures(c *call) error {
 	if err := c.read.awaitConsistency(&q); err != nil {
 		return err
 	}
-	if size := h.backend.NextSeq(); r.size > size {
+	if size := h.backend.Reads.NextSeq(); r.size > size {
 		return badRequest(fmt.Sprintf(`"size" must not exceed the size of the ledger, which is %d`, size))
 	}
 	if err := h.buildErasures(c, r); err != nil {
@@ -108,14 +108,14 @@ func (h subjectHandler) buildErasures(c *call, r erasuresRequest) error {
 		if err := c.turn.yield(); err != nil {
 			return err
 		}
-		status, err := findErasureAsOf(h.backend, id, r.size)
+		status, err := findErasureAsOf(h.backend.Reads, id, r.size)
 		if err != nil {
 			return err
 		}
 		if status == nil {
 			continue
 		}
-		dst, err = appendProvenStatus(append(dst, separator...), h.backend, status, tree)
+		dst, err = appendProvenStatus(append(dst, separator...), h.backend.Proofs, status, tree)
 		if err != nil {
 			return err
 		}
@@ -147,7 +147,7 @@ func findErasureAsOf(r EntryReader, id erasure.SubjectID, size uint64) (*ledger.
 // reads do not wait for a signature because of an erasure.
 func (c *call) hasStatusesAfter(checkpointSize uint64) bool {
 	statuses := &ledger.Selection{Spans: []ledger.KeySpan{ledger.KeySpan(stateproof.PrefixSpan(system.StatusPrefix))}}
-	it, err := c.backend.Entries(ledger.EntriesOptions{From: checkpointSize, Only: statuses, KeysOnly: true})
+	it, err := c.backend.Reads.Entries(ledger.EntriesOptions{From: checkpointSize, Only: statuses, KeysOnly: true})
 	if err != nil {
 		return false
 	}

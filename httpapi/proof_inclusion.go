@@ -27,7 +27,7 @@ func (h proofHandler) proveInclusion(c *call) error {
 	if err := c.read.awaitConsistency(&q); err != nil {
 		return err
 	}
-	proof, err := h.backend.Prove(key, sel, c.read.checkpointFor)
+	proof, err := h.backend.Proofs.Prove(key, sel, c.read.checkpointFor)
 	if err != nil {
 		return c.read.explainNotFound(key, sel, err)
 	}
@@ -126,7 +126,7 @@ func (h proofHandler) proveConsistency(c *call) error {
 	if err := c.read.awaitConsistency(&q); err != nil {
 		return err
 	}
-	size := h.backend.NextSeq()
+	size := h.backend.Reads.NextSeq()
 	if !ok {
 		to = size
 	}
@@ -138,7 +138,7 @@ func (h proofHandler) proveConsistency(c *call) error {
 	if from > to || to > size {
 		return badRequest("from must not exceed to, and to must not exceed the size of the ledger, which is " + strconv.FormatUint(size, 10))
 	}
-	fromRoot, toRoot, proof, err := h.backend.Consistency(from, to)
+	fromRoot, toRoot, proof, err := h.backend.Tree.Consistency(from, to)
 	if err != nil {
 		return err
 	}

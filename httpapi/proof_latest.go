@@ -37,7 +37,7 @@ func (h proofHandler) awaitProofRead(c *call, q *query, pinned uint64) (size uin
 	if err := c.read.awaitConsistency(q); err != nil {
 		return 0, err
 	}
-	if n := h.backend.NextSeq(); max(size, pinned) > n {
+	if n := h.backend.Reads.NextSeq(); max(size, pinned) > n {
 		if err := c.read.checkDecided(nil, nil); err != nil {
 			return 0, err
 		}
@@ -62,7 +62,7 @@ func (h proofHandler) sortForProof(c *call, q *query, start, end []byte, size ui
 	}
 	wait, cancel := c.req.waitContext()
 	defer cancel()
-	return h.backend.Provable(wait, start, end, size)
+	return h.backend.Replica.Provable(wait, start, end, size)
 }
 
 // proofError returns a 503 problem if err means that a proof is unavailable or covers too few
@@ -96,11 +96,11 @@ func (h proofHandler) proveLatest(c *call) error {
 	if err != nil {
 		return err
 	}
-	if extras.since > h.backend.NextSeq() {
+	if extras.since > h.backend.Reads.NextSeq() {
 		extras.since = 0 // the client finds out why when it asks for a consistency proof
 	}
 	var p *prove.LatestProof
-	err = c.readReserved(len(h.backend.Manifest().Segments)*segmentProofBytes, func() (err error) {
+	err = c.readReserved(len(h.backend.Reads.Manifest().Segments)*segmentProofBytes, func() (err error) {
 		p, err = h.buildLatestProof(c, &q, key, size, extras)
 		return err
 	})
@@ -135,7 +135,7 @@ func (h proofHandler) buildLatestProof(c *call, q *query, key []byte, size uint6
 	if err := h.sortForProof(c, q, key, append(bytes.Clone(key), 0), size); err != nil {
 		return nil, err
 	}
-	p, err := h.backend.ProveLatest(key, opts, c.read.checkpointFor)
+	p, err := h.backend.Proofs.ProveLatest(key, opts, c.read.checkpointFor)
 	if errors.Is(err, ledger.ErrUnrecorded) && c.read.acceptsAnyExtent(q) {
 		p = &prove.LatestProof{}
 		p.Checkpoint, err = c.read.awaitCheckpoint(0)
@@ -208,8 +208,7 @@ func appendIncluded(dst, record []byte, seq uint64, proof []merkle.Hash) []byte 
 // request.
 
 func (h proofHandler) canRecordTree() bool {
-	r, ok := h.backend.(TreeRecorder)
-	return ok && r.CanRecordTree()
+	return h.backend.Member != nil && h.backend.Member.Signer.CanRecordTree()
 }
 
 const (
@@ -247,14 +246,14 @@ func (h proofHandler) proveWithTail(c *call, key []byte, opts prove.LatestOption
 	if opts.Lagging || h.canRecordTree() {
 		opts.MaxTail = shortTail
 	}
-	size := h.backend.NextSeq()
+	size := h.backend.Reads.NextSeq()
 	p, err := h.tryTail(c, key, opts)
 	if p != nil || err != nil || opts.Lagging {
 		return p, err
 	}
 	wait, cancel := c.req.waitContext()
 	defer cancel()
-	if err := h.backend.Provable(wait, key, append(bytes.Clone(key), 0), size); err != nil {
+	if err := h.backend.Replica.Provable(wait, key, append(bytes.Clone(key), 0), size); err != nil {
 		return nil, err
 	}
 	opts.MaxTail = longTail
@@ -263,7 +262,7 @@ func (h proofHandler) proveWithTail(c *call, key []byte, opts prove.LatestOption
 
 // tryTail is like proveWithTail, but uses only the current segments and trees.
 func (h proofHandler) tryTail(c *call, key []byte, opts prove.LatestOptions) (*prove.LatestProof, error) {
-	p, err := h.backend.ProveLatest(key, opts, c.read.checkpointFor)
+	p, err := h.backend.Proofs.ProveLatest(key, opts, c.read.checkpointFor)
 	switch {
 	case errors.Is(err, prove.ErrLongTail), errors.Is(err, ledger.ErrUnrecorded):
 		return nil, nil
@@ -290,7 +289,7 @@ func (h proofHandler) appendExtras(dst []byte, c *call, x latestExtras, p *prove
 		dst = append(dst, '}')
 	}
 	if size := p.Checkpoint.Size; x.since > 0 && x.since != size {
-		proof, err := consistencyBetween(h.backend, x.since, size)
+		proof, err := consistencyBetween(h.backend.Tree, x.since, size)
 		if err != nil {
 			return dst, err
 		}

@@ -10,7 +10,7 @@ import (
 func TestNeighborProofs(t *testing.T) {
 	m := newModel()
 	ring := protectModel(t, m)
-	api := New(Options{Backend: Always(m)})
+	api := New(Options{Backend: serving(m)})
 	admin := func(path, body string) reply {
 		return doRequest(api, "POST "+keysPath+path, body, bearer(ring["admin"]), jsonType)
 	}

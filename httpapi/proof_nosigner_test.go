@@ -21,7 +21,7 @@ func TestNoSigner(t *testing.T) {
 	m.enableSigning(t)
 	m.put("unsigned", "v")
 	m.signing.unavailable = true
-	api := New(Options{Backend: Always(m)})
+	api := New(Options{Backend: serving(m)})
 
 	p := doRequest(api, "GET /v1/kv/unsigned?proof=1", "")
 	if p.wantProblem(t, 503, string(client.CodeNoSigner)); p.header.Get("Retry-After") == "" {
@@ -57,7 +57,7 @@ func (b *unsignedBackend) Covering(context.Context, uint64) (sign.Signed, error)
 func TestProofOfNewLedgerAwaitsSignature(t *testing.T) {
 	for _, route := range []string{"/v1/proof/latest/a", "/v1/proof/range?prefix=a", "/v1/proof/history/a"} {
 		b := &unsignedBackend{model: newModel()}
-		p := doRequest(New(Options{Backend: Always(b)}), "GET "+route, "")
+		p := doRequest(New(Options{Backend: serving(b)}), "GET "+route, "")
 		if p.wantProblem(t, 503, codeNoSigner); b.requests != 1 {
 			t.Errorf("%s waited for %d signatures, want 1", route, b.requests)
 		}

@@ -31,15 +31,15 @@ func (h proofHandler) proveRange(c *call) error {
 		return err
 	}
 	end := opts.End
-	if opts.AtMost > 0 && opts.AtMost <= h.backend.Manifest().TreeSize {
+	if opts.AtMost > 0 && opts.AtMost <= h.backend.Reads.Manifest().TreeSize {
 		end = opts.Start // that point is sealed, so newer versions need not become provable
 	}
 	size, err := h.awaitProvable(c, &q, opts.Start, end, opts.AsOf)
 	if err != nil {
 		return err
 	}
-	if n := h.backend.NextSeq(); position.pinned == 0 {
-		if err := (keyProbe{c, h.backend, min(n, cmp.Or(opts.AtMost, n))}).checkBounds(&q); err != nil {
+	if n := h.backend.Reads.NextSeq(); position.pinned == 0 {
+		if err := (keyProbe{c, h.backend.Reads, min(n, cmp.Or(opts.AtMost, n))}).checkBounds(&q); err != nil {
 			return err
 		}
 	}
@@ -56,7 +56,7 @@ func (h proofHandler) proveRange(c *call) error {
 	opts.Bytes, opts.Yield = page/3, c.turn.yield
 	var p *prove.RangeProof
 	err = c.readReserved(page, func() (err error) {
-		p, err = h.backend.ProveRange(opts, c.read.checkpointFor)
+		p, err = h.backend.Proofs.ProveRange(opts, c.read.checkpointFor)
 		return err
 	})
 	if errors.Is(err, ledger.ErrUnrecorded) && c.read.acceptsAnyExtent(&q) {
@@ -211,7 +211,7 @@ func (h proofHandler) proveHistory(c *call) error {
 	end := append(bytes.Clone(key), 0)
 	if sel.Kind == ledger.AsOfSeq {
 		opts.Before = cmp.Or(sel.Seq+1, opts.Before)
-		if opts.Before <= h.backend.Manifest().TreeSize {
+		if opts.Before <= h.backend.Reads.Manifest().TreeSize {
 			end = key // already sealed, so newer versions need not become provable
 		}
 	}
@@ -223,7 +223,7 @@ func (h proofHandler) proveHistory(c *call) error {
 	case ledger.AsOfSeq:
 		opts.Cover = max(opts.Before, size)
 	case ledger.AsOfTime: // The later segments show that their versions are too new.
-		if opts.Before, err = h.backend.SeqAtTime(sel.Time); err != nil {
+		if opts.Before, err = h.backend.Reads.SeqAtTime(sel.Time); err != nil {
 			return err
 		}
 		if opts.Before == 0 { // Entry 0 may be shown, and must not end the proof.
@@ -235,8 +235,8 @@ func (h proofHandler) proveHistory(c *call) error {
 	}
 	records := min(opts.Versions*(len(key)+maxRecordOverhead), opts.Bytes)
 	var p *prove.RangeProof
-	err = c.readReserved(3*records+len(h.backend.Manifest().Segments)*segmentProofBytes, func() (err error) {
-		p, err = h.backend.ProveHistory(key, opts, c.read.checkpointFor)
+	err = c.readReserved(3*records+len(h.backend.Reads.Manifest().Segments)*segmentProofBytes, func() (err error) {
+		p, err = h.backend.Proofs.ProveHistory(key, opts, c.read.checkpointFor)
 		return err
 	})
 	if errors.Is(err, ledger.ErrUnrecorded) && c.read.acceptsAnyExtent(&q) {

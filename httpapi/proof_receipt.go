@@ -12,6 +12,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/prove"
+	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -82,30 +83,24 @@ func (h kvHandler) appendEntryProofs(c *call, dst []byte, s *singleWrite, rc *le
 
 // receiptProof returns the portable proof of a newly written entry, with the chain of signing keys.
 func (h kvHandler) receiptProof(c *call, wait *checkpointWait, key []byte, seq uint64) (string, error) {
-	text, err := portableProof(h.backend, key, seq, wait.cover(c))
+	text, err := portableProof(h.backend.Proofs, key, seq, wait.cover(c))
 	if err != nil {
 		return "", err
 	}
-	return text + trust.ChainLine(wait.signed.Note, h.keyChanges.load(h.backend)), nil
+	return text + trust.ChainLine(wait.signed.Note, h.keyChanges.load(h.backend.Tree)), nil
 }
 
 // appendConsistency adds the consistency proof between two sizes to the JSON object at the end of dst.
 // It adds nothing if since is 0 or beyond the ledger, or if the proof fails. The client then asks for it.
 func (c *call) appendConsistency(dst []byte, since, size uint64) []byte {
-	if since == 0 || since > c.backend.NextSeq() {
+	if since == 0 || since > c.backend.Reads.NextSeq() {
 		return dst
 	}
-	proof, err := consistencyBetween(c.backend, since, size)
+	proof, err := consistencyBetween(c.backend.Tree, since, size)
 	if err != nil {
 		return dst
 	}
 	return append(jsonenc.AppendHashes(append(dst[:len(dst)-len("}\n")], `,"consistency":`...), proof), "}\n"...)
-}
-
-// keyChangeReader is the part of ProofReader that reads the signing key changes.
-type keyChangeReader interface {
-	Signing() *sign.State
-	KeyChanges() ([]string, error)
 }
 
 // keyChangeCache holds the signing key changes, whose entries may be in the object store. It is safe
@@ -122,7 +117,7 @@ type cachedKeyChanges struct {
 
 // load returns the key changes, or nil if the ledger still has its first key. It also returns nil if
 // they cannot be read, because a proof without a key chain is still valid under its signer's key.
-func (k *keyChangeCache) load(from keyChangeReader) []string {
+func (k *keyChangeCache) load(from TreeReader) []string {
 	state := from.Signing()
 	if state == nil || state.Changes <= 1 {
 		return nil
@@ -164,14 +159,14 @@ func (c *call) appendOptionalField(dst []byte, name, text string, err error) []b
 	return append(dst, "}\n"...)
 }
 
-// prover is the part of ProofReader that proves one entry.
-type prover interface {
-	Prove(key []byte, sel ledger.Selector, cover prove.Cover) (*prove.Proof, error)
+// consistencyBetween returns the consistency proof between two sizes, which can be in either order.
+func consistencyBetween(tree TreeReader, size, otherSize uint64) ([]merkle.Hash, error) {
+	return tree.ConsistencyProof(min(size, otherSize), max(size, otherSize))
 }
 
 // portableProof returns the proof of an entry in C2SP tlog-proof format, including the entry's
 // record.
-func portableProof(from prover, key []byte, seq uint64, cover prove.Cover) (string, error) {
+func portableProof(from Prover, key []byte, seq uint64, cover prove.Cover) (string, error) {
 	p, err := from.Prove(key, ledger.Selector{Kind: ledger.BySeq, Seq: seq}, cover)
 	if err != nil {
 		return "", err
@@ -188,10 +183,10 @@ func portableProof(from prover, key []byte, seq uint64, cover prove.Cover) (stri
 
 // awaitCheckpoint returns the published signed checkpoint, after waiting until it covers entry seq.
 func (rs *readState) awaitCheckpoint(seq uint64) (sign.Signed, error) {
-	if state := rs.backend.Signing(); state != nil && state.Shown.Size > seq {
+	if state := rs.backend.Tree.Signing(); state != nil && state.Shown.Size > seq {
 		return state.Shown, nil
 	}
 	wait, cancel := rs.req.waitContext()
 	defer cancel()
-	return rs.backend.Covering(wait, seq+1)
+	return rs.backend.Replica.Covering(wait, seq+1)
 }

@@ -10,23 +10,17 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
-	"github.com/scribe-ledger/scribe/internal/server/capability"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/prove"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
 )
 
-// stateProver returns the backend's prover, after it has recorded the key filters that are ready.
-func (c *call) stateProver(needsFilters bool) (StateProver, error) {
-	prover, ok := c.backend.(StateProver)
-	if !ok {
-		return nil, proofUnavailable("this server does not support it")
+// recordFilters records the key filters that are ready, which make the state proof of a key smaller.
+func (c *call) recordFilters() {
+	if c.backend.Member != nil && !c.read.localOnly {
+		c.backend.Member.Signer.RecordFilters(c.req.Context())
 	}
-	if node, ok := c.backend.(capability.FilterRecorder); ok && needsFilters && !c.read.localOnly {
-		node.RecordFilters(c.req.Context())
-	}
-	return prover, nil
 }
 
 // proofUnavailable returns the problem that sends a client to the JSON proofs.
@@ -58,7 +52,7 @@ func (h proofHandler) readStateOptions(c *call) (opts prove.StateProofOptions, _
 	if err := c.read.awaitConsistency(&q); err != nil {
 		return opts, err
 	}
-	if n := h.backend.NextSeq(); opts.AtLeast > n {
+	if n := h.backend.Reads.NextSeq(); opts.AtLeast > n {
 		return opts, cmp.Or[error](c.read.checkDecided(nil, nil),
 			badRequest("the minimum size of the checkpoint must not exceed the size of the ledger, which is "+strconv.FormatUint(n, 10)))
 	}
@@ -97,9 +91,8 @@ func (h proofHandler) proveState(c *call) error {
 	if opts.Following, err = h.parseFollowing(c, opts.AsOf); err != nil {
 		return err
 	}
-	prover, err := c.stateProver(len(opts.Keys)+len(opts.Histories) > 0)
-	if err != nil {
-		return err
+	if len(opts.Keys)+len(opts.Histories) > 0 {
+		c.recordFilters()
 	}
 	if isStateScan(&opts.Request) {
 		if err := c.admitScan(); err != nil {
@@ -107,16 +100,16 @@ func (h proofHandler) proveState(c *call) error {
 		}
 	}
 	defer c.usage.expansion.release()
-	if node, ok := h.backend.(capability.WriteCounter); ok && opts.Following > 0 {
-		node.CountWaitingWrites(opts.Following)
+	if h.backend.Member != nil && opts.Following > 0 {
+		h.backend.Member.Signer.CountWaitingWrites(opts.Following)
 	}
-	p, checkpointSize, err := h.buildWithValues(c, prover, opts)
+	p, checkpointSize, err := h.buildWithValues(c, opts)
 	if err != nil {
 		return err
 	}
 	if !opts.Lagging && c.subjects.hasOmittedErased && c.hasStatusesAfter(checkpointSize) {
-		opts.AtLeast = h.backend.NextSeq()
-		p, _, err = h.buildWithValues(c, prover, opts)
+		opts.AtLeast = h.backend.Reads.NextSeq()
+		p, _, err = h.buildWithValues(c, opts)
 		if err != nil {
 			return err
 		}
@@ -128,9 +121,9 @@ func (h proofHandler) proveState(c *call) error {
 }
 
 // buildWithValues returns a completed proof, and the size of its checkpoint.
-func (h proofHandler) buildWithValues(c *call, prover StateProver, opts prove.StateProofOptions) (*prove.StateProof, uint64, error) {
+func (h proofHandler) buildWithValues(c *call, opts prove.StateProofOptions) (*prove.StateProof, uint64, error) {
 	var checkpointSize uint64
-	p, err := h.buildStateProof(c, prover, opts, func(seq uint64) (sign.Signed, error) {
+	p, err := h.buildStateProof(c, opts, func(seq uint64) (sign.Signed, error) {
 		signed, err := c.read.signedCheckpointFor(seq)
 		checkpointSize = signed.Size
 		return signed, err
@@ -151,7 +144,7 @@ func (h proofHandler) parseFollowing(c *call, asOf uint64) (uint64, error) {
 	if err != nil || n > stateproof.MaxFollowing || (n > 0 && asOf == 0) {
 		return 0, badRequest("following must be a number up to " + strconv.Itoa(stateproof.MaxFollowing) + ", and requires the size of the state")
 	}
-	return min(n, max(h.backend.NextSeq(), asOf)-asOf), nil
+	return min(n, max(h.backend.Reads.NextSeq(), asOf)-asOf), nil
 }
 
 // stateProofMemory returns the memory that a proof takes until it is encoded: the records and hashes,
@@ -180,14 +173,14 @@ func stateRequestTooLarge() error {
 }
 
 // buildStateProof builds a proof. If its tail would be too long, it first has the entries sorted.
-func (h proofHandler) buildStateProof(c *call, prover StateProver, opts prove.StateProofOptions, cover prove.Cover) (*prove.StateProof, error) {
+func (h proofHandler) buildStateProof(c *call, opts prove.StateProofOptions, cover prove.Cover) (*prove.StateProof, error) {
 	opts.MaxTail = longTail
 	if !opts.Lagging && h.canRecordTree() {
 		// A client that proves many writes already holds most of the tail.
 		opts.MaxTail = min(shortTail+16*int(opts.Following), longTail)
 	}
-	size := h.backend.NextSeq()
-	p, err := prover.ProveState(opts, cover)
+	size := h.backend.Reads.NextSeq()
+	p, err := h.backend.Proofs.ProveState(opts, cover)
 	if !errors.Is(err, prove.ErrLongTail) || opts.Lagging {
 		return p, err
 	}
@@ -195,17 +188,17 @@ func (h proofHandler) buildStateProof(c *call, prover StateProver, opts prove.St
 	wait, cancel := c.req.waitContext()
 	defer cancel()
 	none := []byte{0}
-	if err := h.backend.Provable(wait, none, none, min(size, cmp.Or(opts.AsOf, size))); err != nil {
+	if err := h.backend.Replica.Provable(wait, none, none, min(size, cmp.Or(opts.AsOf, size))); err != nil {
 		return nil, err
 	}
 	opts.MaxTail = longTail
-	return prover.ProveState(opts, cover)
+	return h.backend.Proofs.ProveState(opts, cover)
 }
 
 // signedCheckpointFor is like checkpointFor, but never selects an unsigned checkpoint, and requests no
 // signature for a local read.
 func (rs *readState) signedCheckpointFor(seq uint64) (sign.Signed, error) {
-	switch state := rs.backend.Signing(); {
+	switch state := rs.backend.Tree.Signing(); {
 	case state == nil:
 		return sign.Signed{}, sign.ErrNoSigner
 	case rs.localOnly && state.Shown.Size <= seq:

@@ -14,11 +14,6 @@ import (
 
 const asStateProof = "Content-Type: " + stateproof.MediaType
 
-// ProveState implements StateProver.
-func (x *ledgerFixture) ProveState(opts prove.StateProofOptions, cover prove.Cover) (*prove.StateProof, error) {
-	return prove.New(x.l).ProveState(opts, cover)
-}
-
 // ProveAnswer implements AnswerProver.
 func (x *ledgerFixture) ProveAnswer(opts prove.AnswerOptions, cover prove.Cover) (*prove.Answer, error) {
 	return prove.New(x.l).ProveAnswer(opts, cover)
@@ -26,11 +21,6 @@ func (x *ledgerFixture) ProveAnswer(opts prove.AnswerOptions, cover prove.Cover)
 
 // SigningKeys implements AnswerProver.
 func (x *ledgerFixture) SigningKeys() []*sign.Key { return []*sign.Key{x.key} }
-
-// ProveIndexState implements StateProver.
-func (x *ledgerFixture) ProveIndexState(opts prove.IndexProofOptions, held stateproof.Held, cover prove.Cover) (*prove.StateProof, error) {
-	return prove.New(x.l).ProveIndexState(opts, held, cover)
-}
 
 // A stateReader requests state proofs and verifies them, as a client does.
 type stateReader struct {
@@ -140,14 +130,14 @@ func TestStateProofLimits(t *testing.T) {
 	}
 	post("?consistency=stale", keysRequest("none")).wantStatus(t, 200)
 
-	doRequest(New(Options{Backend: Always(newModel())}), "POST /v1/proof/state", string(all.Append(nil)), asStateProof).
+	doRequest(New(Options{Backend: serving(newModel())}), "POST /v1/proof/state", string(all.Append(nil)), asStateProof).
 		wantProblem(t, 409, codeProofUnavailable)
 }
 
 func TestReceiptHasConsistency(t *testing.T) {
 	m := newModel()
 	m.enableSigning(t)
-	api := New(Options{Backend: Always(m)})
+	api := New(Options{Backend: serving(m)})
 	for range 5 {
 		doRequest(api, "PUT /v1/kv/k", "v").wantStatus(t, 201)
 	}

@@ -29,7 +29,7 @@ func (h proofHandler) getTile(c *call) error {
 	if err := c.read.awaitConsistency(&q); err != nil {
 		return err
 	}
-	state := h.backend.Signing()
+	state := h.backend.Tree.Signing()
 	if state == nil || merkle.TileWidthAt(t.Level, t.Index, state.Newest.Size) < t.Width {
 		if err := c.read.checkDecided(nil, nil); err != nil {
 			return err
@@ -59,7 +59,7 @@ func (h proofHandler) readHashes(c *call, t merkle.Tile) error {
 			return err
 		}
 	}
-	hashes, err := h.backend.TileHashes(t)
+	hashes, err := h.backend.Tree.TileHashes(t)
 	if err != nil {
 		return err
 	}
@@ -78,7 +78,7 @@ func (h proofHandler) readBundle(c *call, t merkle.Tile) error {
 	}
 	// The records are read first and reordered afterwards, which takes twice the space.
 	err := c.readReserved(t.Width*2*tlog.MaxRecordBytes, func() (err error) {
-		c.resp.out, err = h.backend.AppendBundle(c.resp.out[:0], t.Index, t.Width)
+		c.resp.out, err = h.backend.Tree.AppendBundle(c.resp.out[:0], t.Index, t.Width)
 		return err
 	})
 	if err != nil {

@@ -114,7 +114,7 @@ func TestProtectedTiles(t *testing.T) {
 	m.put("a", "x")
 	m.enableSigning(t)
 	ring := protectModel(t, m)
-	api := New(Options{Backend: Always(m)})
+	api := New(Options{Backend: serving(m)})
 	for target, want := range map[string]string{"/checkpoint": "private, max-age=1", "/tile/0/000.p/1": "private, max-age=31536000, immutable",
 		"/tile/entries/000.p/1": "private, max-age=31536000, immutable"} {
 		doRequest(api, "GET "+target, "", bearer(ring["auditor"])).wantStatus(t, 200).wantHeaders(t, "Cache-Control", want)

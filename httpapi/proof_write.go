@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
-	"github.com/scribe-ledger/scribe/internal/server/capability"
 	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/prove"
@@ -64,8 +63,7 @@ func (c *call) appendWriteProof(dst []byte, wait *checkpointWait, cmd *ledger.Co
 // build returns the encoded proofs. The writes are durable, so it omits a proof that fails. The client
 // then asks for that proof, and gets the error.
 func (p *writeProof) build(c *call) (answer, state []byte) {
-	node, ok := c.backend.(AnswerProver)
-	if !ok || len(p.entries) == 0 {
+	if c.backend.Extracts == nil || len(p.entries) == 0 {
 		return nil, nil
 	}
 	defer c.usage.expansion.release()
@@ -79,7 +77,7 @@ func (p *writeProof) build(c *call) (answer, state []byte) {
 	case n == 0:
 	case p.prove == "state" && n <= stateproof.MaxKeys && !c.auth.hasPrefixes():
 		state = p.buildState(c, cover)
-	case p.prove == "signed" && n <= stateproof.MaxLimit && len(node.SigningKeys()) > 0:
+	case p.prove == "signed" && n <= stateproof.MaxLimit && len(c.backend.Member.Signer.SigningKeys()) > 0:
 		opts.Question = &stateproof.Question{Kind: stateproof.AskKeys, Keys: p.dependent}
 	}
 	a, _, err := c.buildAnswer(opts, c.auth.clusterTime(), cover)
@@ -97,8 +95,8 @@ func (p *writeProof) awaitEntries(c *call) error {
 	for _, run := range p.entries {
 		end = max(end, run.End)
 	}
-	if node, ok := c.backend.(capability.WriteCounter); ok && p.signed.Size < end {
-		node.CountWaitingWrites(stateproof.CountSeqs(p.entries))
+	if p.signed.Size < end {
+		c.backend.Member.Signer.CountWaitingWrites(stateproof.CountSeqs(p.entries))
 	}
 	_, err := p.cover(c)(end - 1)
 	return err
@@ -114,11 +112,8 @@ func (p *writeProof) buildState(c *call, cover prove.Cover) []byte {
 		opts.Keys, opts.AsOf, last = append(opts.Keys, []byte(k.Key)), min(opts.AsOf, k.Before), max(last, k.Before)
 	}
 	opts.Following = min(last-opts.AsOf, stateproof.MaxFollowing)
-	prover, err := c.stateProver(true)
-	if err != nil {
-		return nil
-	}
-	proof, err := proofHandler{backend: c.backend}.buildStateProof(c, prover, opts, cover)
+	c.recordFilters()
+	proof, err := proofHandler{backend: c.backend}.buildStateProof(c, opts, cover)
 	if err != nil {
 		return nil
 	}

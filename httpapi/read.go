@@ -6,9 +6,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/cluster/clock"
 	"github.com/scribe-ledger/scribe/internal/security/access"
-	"github.com/scribe-ledger/scribe/internal/server/capability"
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/sign"
 )
 
 // readState enforces the consistency level of a read and records how fresh the data is.
@@ -16,7 +14,7 @@ type readState struct {
 	req     *requestInfo
 	auth    *authorization
 	head    *headers
-	backend readBackend
+	backend *Backend
 
 	age       clock.Staleness // age of the state that a stale read sees
 	isCurrent bool            // the read has passed a barrier
@@ -24,14 +22,6 @@ type readState struct {
 
 	hasAppliedSeq bool   // the read is stale, or that of an archive reader
 	appliedSeq    uint64 // last seq that was applied before that read
-}
-
-// readBackend is the part of Backend that readState uses.
-type readBackend interface {
-	EntryReader
-	Synchronizer
-	StatusReporter
-	Signing() *sign.State
 }
 
 // awaitConsistency waits until subsequent reads meet the consistency level that q requests, and
@@ -56,18 +46,16 @@ func (rs *readState) awaitConsistencyAt(q *query, times []int64) error {
 	if !want.stale {
 		err := rs.passBarrier(times)
 		rs.isCurrent = err == nil
-		if err != nil || !isArchive(rs.backend) {
+		if err != nil || !rs.backend.isArchive() {
 			return err
 		}
 		// A client may have a later proof from another server, and must not take this response for a lie.
 		return rs.addAppliedHeader()
 	}
-	if node, ok := rs.backend.(capability.StaleReadChecker); ok {
-		if err := node.CheckStaleReads(); err != nil {
-			return err
-		}
+	if err := rs.backend.Replica.CheckStaleReads(); err != nil {
+		return err
 	}
-	rs.age, rs.localOnly = rs.currentStaleness(), !want.bounded
+	rs.age, rs.localOnly = rs.backend.Replica.Staleness(), !want.bounded
 	if want.bounded {
 		if err := rs.enforceStaleness(want.maxStaleness); err != nil {
 			return err
@@ -82,14 +70,10 @@ func (rs *readState) awaitConsistencyAt(q *query, times []int64) error {
 func (rs *readState) passBarrier(times []int64) error {
 	ctx := rs.req.deadlineContext()
 	if len(times) == 0 {
-		return rs.backend.Barrier(ctx)
-	}
-	node, hasLeader := rs.backend.(capability.TimeCloser)
-	if !hasLeader {
-		return rs.backend.Barrier(ctx)
+		return rs.backend.Replica.Barrier(ctx)
 	}
 	for _, micros := range times {
-		if err := node.BarrierAt(ctx, micros); err != nil {
+		if err := rs.backend.Replica.BarrierAt(ctx, micros); err != nil {
 			return err
 		}
 	}
@@ -99,7 +83,7 @@ func (rs *readState) passBarrier(times []int64) error {
 // addAppliedHeader reports the last applied seq for a read that can lag. It is called before the read, so
 // the data is at least that recent.
 func (rs *readState) addAppliedHeader() error {
-	next := rs.backend.NextSeq()
+	next := rs.backend.Reads.NextSeq()
 	if next == 0 {
 		return rs.checkAvailable()
 	}
@@ -110,13 +94,13 @@ func (rs *readState) addAppliedHeader() error {
 
 // checkAvailable distinguishes an empty ledger from an unavailable one, for which every read fails.
 func (rs *readState) checkAvailable() error {
-	_, err := rs.backend.Exists([]byte{0})
+	_, err := rs.backend.Reads.Exists([]byte{0})
 	return err
 }
 
 // canLag reports whether the read can miss writes that were acknowledged before it began.
 func (rs *readState) canLag() bool {
-	return rs.localOnly || isArchive(rs.backend) || rs.age.AtMost > 0
+	return rs.localOnly || rs.backend.isArchive() || rs.age.AtMost > 0
 }
 
 // checkDecided returns an error if a local read of [start, end) could miss writes that this node
@@ -126,10 +110,10 @@ func (rs *readState) checkDecided(start, end []byte) error {
 		return nil
 	}
 	if !rs.auth.hasPrefixes() {
-		return rs.backend.Undecided(start, end)
+		return rs.backend.Replica.Undecided(start, end)
 	}
 	for _, own := range rs.auth.principal.Spans(access.Span{Start: start, End: end}) {
-		if err := rs.backend.Undecided(own.Start, own.End); err != nil {
+		if err := rs.backend.Replica.Undecided(own.Start, own.End); err != nil {
 			return err
 		}
 	}
@@ -143,7 +127,7 @@ func (rs *readState) explainNotFound(key []byte, sel ledger.Selector, err error)
 	if p.status != http.StatusNotFound {
 		return err
 	}
-	settled := (sel.Kind == ledger.BySeq || sel.Kind == ledger.AsOfSeq) && sel.Seq < rs.backend.NextSeq()
+	settled := (sel.Kind == ledger.BySeq || sel.Kind == ledger.AsOfSeq) && sel.Seq < rs.backend.Reads.NextSeq()
 	if !settled {
 		if unknown := rs.checkDecided(key, append(bytes.Clone(key), 0)); unknown != nil {
 			return unknown

@@ -48,7 +48,7 @@ func (rs *readState) checkResumePoint(at *resumePoint) error {
 	if at == nil {
 		return nil
 	}
-	l := position.Ledger{Size: rs.backend.NextSeq(), MayLag: rs.canLag(), LeafFor: rs.readLeafHash}
+	l := position.Ledger{Size: rs.backend.Reads.NextSeq(), MayLag: rs.canLag(), LeafFor: rs.readLeafHash}
 	if l.Size == 0 {
 		if err := rs.checkAvailable(); err != nil {
 			return err
@@ -77,8 +77,8 @@ func (rs *readState) awaitRequiredPosition() error {
 	if !ok || len(lines) > 1 {
 		return badRequest(ifPosition + " must be one position, such as 12-0123456789abcdef")
 	}
-	if rs.backend.NextSeq() < at.Size {
-		if err := rs.backend.Barrier(rs.req.deadlineContext()); err != nil {
+	if rs.backend.Reads.NextSeq() < at.Size {
+		if err := rs.backend.Replica.Barrier(rs.req.deadlineContext()); err != nil {
 			return err
 		}
 	}
@@ -101,7 +101,7 @@ func resumeProblem(err error) *problem {
 // noticeBeyondEnd adds the X-Scribe-Beyond-End header if from is past the next seq, and reports
 // whether it did. Such a request is valid, but skips the entries in between when they are written.
 func (rs *readState) noticeBeyondEnd(from uint64) bool {
-	size := rs.backend.NextSeq()
+	size := rs.backend.Reads.NextSeq()
 	if from <= size || rs.canLag() {
 		return false
 	}
@@ -112,7 +112,7 @@ func (rs *readState) noticeBeyondEnd(from uint64) bool {
 // pointAt returns the point after the first size entries. The point has no tag if the last of those
 // entries is unreadable. One unreadable entry must not make a read of other entries fail.
 func (rs *readState) pointAt(size uint64) resumePoint {
-	if size > rs.backend.NextSeq() {
+	if size > rs.backend.Reads.NextSeq() {
 		return plainPoint(size)
 	}
 	if size == 0 {
@@ -126,7 +126,7 @@ func (rs *readState) pointAt(size uint64) resumePoint {
 }
 
 func (rs *readState) readLeafHash(seq uint64) (merkle.Hash, error) {
-	it, err := rs.backend.Entries(ledger.EntriesOptions{From: seq, KeysOnly: true})
+	it, err := rs.backend.Reads.Entries(ledger.EntriesOptions{From: seq, KeysOnly: true})
 	if err != nil {
 		return merkle.Hash{}, err
 	}

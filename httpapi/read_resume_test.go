@@ -23,12 +23,12 @@ func newHistory(values ...string) *model {
 // TestResumeInAnotherHistory continues every kind of list after the ledger was replaced by one
 // that shares only its first entry.
 func TestResumeInAnotherHistory(t *testing.T) {
-	var current atomic.Pointer[model]
-	r := newTestServer(t, func(o *Options) { o.Backend = func() Backend { return current.Load() } })
+	var current atomic.Pointer[Backend]
+	r := newTestServer(t, func(o *Options) { o.Backend = current.Load })
 	original := newHistory("a", "b", "c", "d")
 	cursorOf := func(target string) string {
 		t.Helper()
-		current.Store(original)
+		current.Store(backendOf(original))
 		var page struct{ Next string }
 		got := r.get(target)
 		if err := json.Unmarshal([]byte(got.body), &page); err != nil || page.Next == "" {
@@ -41,15 +41,15 @@ func TestResumeInAnotherHistory(t *testing.T) {
 		if got := r.get(next); got.status != 200 {
 			t.Errorf("%s in the same history: %+v", next, got)
 		}
-		current.Store(newHistory("a", "B", "C", "D", "E"))
+		current.Store(backendOf(newHistory("a", "B", "C", "D", "E")))
 		r.get(next).wantProblem(t, 409, codeHistoryChanged)
-		current.Store(newHistory("a"))
+		current.Store(backendOf(newHistory("a")))
 		r.get(next).wantProblem(t, 409, codeHistoryChanged)
 		r.get(next+"&consistency=stale").wantProblem(t, 503, codeNotReady)
 	}
 
 	shared, lost := cursorOf("/v1/entries?limit=1"), cursorOf("/v1/entries?limit=2")
-	current.Store(newHistory("a", "B", "C"))
+	current.Store(backendOf(newHistory("a", "B", "C")))
 	r.open("GET /v1/watch?cursor="+shared, asLines).expectLines(`^{"seq":1,.*"B"`)
 	r.open("GET /v1/watch?from=2", asLines, "Last-Event-ID: "+shared).expectLines(`^{"seq":1,.*"B"`)
 	r.open("GET /v1/watch", asLines, "Last-Event-ID: 1").expectLines(`^{"seq":2,`)
@@ -60,7 +60,7 @@ func TestResumeInAnotherHistory(t *testing.T) {
 }
 
 func TestStartBeyondEnd(t *testing.T) {
-	r := newTestServer(t, func(o *Options) { o.Backend = Always(newHistory("a")) })
+	r := newTestServer(t, func(o *Options) { o.Backend = serving(newHistory("a")) })
 	r.get("/v1/entries?from=1").wantHeaders(t, "X-Scribe-Beyond-End", "")
 	r.get("/v1/entries?from=2").wantHeaders(t, "X-Scribe-Beyond-End", "1")
 	watch := r.open("GET /v1/watch?from=2").expectLines(`^event: notice$`, `^data: {"code":"beyond_end"`)
@@ -70,7 +70,7 @@ func TestStartBeyondEnd(t *testing.T) {
 // TestEventSourceAlwaysHasAnID checks the ids with which a browser would reconnect.
 func TestEventSourceAlwaysHasAnID(t *testing.T) {
 	m := newHistory()
-	r := newTestServer(t, func(o *Options) { o.Backend = Always(m) })
+	r := newTestServer(t, func(o *Options) { o.Backend = serving(m) })
 	empty := r.open("GET /v1/watch?prefix=k0").expectLines(`^id:start$`, `^$`)
 	m.put("k0", "a")
 	empty.expectLines(`^id: 0$`, `^event: entry$`, `^data: `, `^$`, `^id:0-[0-9a-f]{16}$`, `^$`)
@@ -85,7 +85,7 @@ func TestEventSourceAlwaysHasAnID(t *testing.T) {
 func TestEventSourceSurvivesLostQuorum(t *testing.T) {
 	b := &partitionedBackend{model: newModel()}
 	b.alone.Store(true)
-	r := newTestServer(t, func(o *Options) { o.Backend = Always(b) })
+	r := newTestServer(t, func(o *Options) { o.Backend = serving(b) })
 	watch := r.open("GET /v1/watch", "Accept: "+mediaEventStream)
 	reply{header: watch.header}.wantHeaders(t, "Content-Type", mediaEventStream)
 	watch.expectLines(`^retry: 1000$`, `^event: end$`, `^data: {"status":503,"code":"no_leader"`, `^$`).expectEnd()

@@ -18,26 +18,19 @@ const (
 	partitionedAge    = 3 * time.Second // at this age and above, it rejects the read without waiting
 )
 
-func (rs *readState) currentStaleness() clock.Staleness {
-	if r, ok := rs.backend.(Replica); ok {
-		return r.Staleness()
-	}
-	return clock.Staleness{}
-}
-
 // enforceStaleness ensures that the node's state is no older than bound, and returns an error if it
 // cannot.
 func (rs *readState) enforceStaleness(bound time.Duration) error {
 	if !rs.age.Measured { // without signed times, fall back to a linearizable read
-		return rs.backend.Barrier(rs.req.deadlineContext())
+		return rs.backend.Replica.Barrier(rs.req.deadlineContext())
 	}
 	if rs.age.Within(bound) {
 		return nil
 	}
-	if !isArchive(rs.backend) && rs.age.AtMost < partitionedAge {
+	if !rs.backend.isArchive() && rs.age.AtMost < partitionedAge {
 		wait, cancel := rs.req.shortWaitContext()
 		defer cancel()
-		if rs.backend.Barrier(wait) == nil {
+		if rs.backend.Replica.Barrier(wait) == nil {
 			rs.age = clock.Staleness{Measured: true, Known: true}
 			return nil
 		}
@@ -62,19 +55,18 @@ func (rs *readState) addStalenessHeader() {
 // signed time to the response headers.
 func (rs *readState) withSignedTime(q *query, under sign.Signed) (sign.Signed, error) {
 	want, err := q.parseConsistency()
-	r, ok := rs.backend.(Replica)
-	if err != nil || !ok {
+	if err != nil {
 		return under, err
 	}
-	t := r.SignedTime(under.Size)
+	t := rs.backend.Replica.SignedTime(under.Size)
 	if want.bounded && rs.age.Measured && !t.Age.Within(want.maxStaleness) {
-		newest := r.SignedTime(math.MaxUint64)
+		newest := rs.backend.Replica.SignedTime(math.MaxUint64)
 		if !newest.Age.Within(want.maxStaleness) {
 			return under, tooStale("signed time", newest.Age, want.maxStaleness)
 		}
 		wait, cancel := rs.req.shortWaitContext()
 		defer cancel()
-		if under, err = rs.backend.Covering(wait, newest.Size); err != nil {
+		if under, err = rs.backend.Replica.Covering(wait, newest.Size); err != nil {
 			return under, tooStale("signed checkpoint", t.Age, want.maxStaleness)
 		}
 		t = newest
@@ -99,7 +91,7 @@ func (h kvHandler) addProofHeaders(c *call, q *query, key []byte, seq uint64) er
 	if err != nil {
 		return err
 	}
-	text, err := portableProof(h.backend, key, seq, func(uint64) (sign.Signed, error) { return under, nil })
+	text, err := portableProof(h.backend.Proofs, key, seq, func(uint64) (sign.Signed, error) { return under, nil })
 	if err != nil {
 		return err
 	}

@@ -14,7 +14,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/internal/base/threshold"
 	"github.com/scribe-ledger/scribe/internal/base/timeline"
-	"github.com/scribe-ledger/scribe/internal/server/capability"
 	"github.com/scribe-ledger/scribe/internal/server/httpserver"
 	"github.com/scribe-ledger/scribe/internal/server/privacy"
 	"github.com/scribe-ledger/scribe/internal/server/request"
@@ -34,8 +33,8 @@ const (
 // A call holds the state of one request. It is owned by the request's goroutine and is pooled. A
 // handler either sends a response through resp, or returns an error, which is sent as a problem.
 type call struct {
-	backend       Backend // for the handler; fixed for the duration of the request
-	plain         Backend // the same without a gate, as Options.Backend returned it; use it for comparisons
+	backend       *Backend // for the handler; fixed for the duration of the request
+	plain         *Backend // the same without a gate, as Options.Backend returned it; use it for comparisons
 	cached        gatedBackend
 	logs          *requestLogs
 	erasedRuns    *erasedRuns
@@ -73,7 +72,6 @@ func (a *API) newCall(rt *route, rawKey string, w http.ResponseWriter, r *http.R
 	}
 	c.plain, c.logs = a.opt.Backend(), &a.logs
 	c.backend = c.backendFor(rt, c.plain)
-	store, _ := c.plain.(coldReader)
 	c.erasedRuns, c.ownOrigin = &a.erasedRuns, &a.ownOrigin
 	c.writerHistory = &a.writerHistory
 	c.req = requestInfo{Request: r, conn: w, lease: c.lease, opt: &a.opt, route: rt, rawKey: rawKey,
@@ -82,10 +80,10 @@ func (a *API) newCall(rt *route, rawKey string, w http.ResponseWriter, r *http.R
 	c.usage = usage{req: &c.req, callers: &a.callers, closing: a.closing, claim: a.budget.Claim(),
 		expansion: expansion{ctx: r.Context(), claim: a.budget.Expansion(a.opt.RequestTimeout), gate: &c.usage.coldGate,
 			maxMemory: a.opt.MaxRequestMemory},
-		coldGate: coldGate{slots: a.coldReads, req: &c.req, store: store}}
+		coldGate: coldGate{slots: a.coldReads, req: &c.req, store: c.plain.Store}}
 	c.body = bodyReader{req: &c.req, auth: &c.auth, usage: &c.usage, chunkPool: &a.chunkPool}
 	c.read = readState{req: &c.req, auth: &c.auth, head: &c.resp.head, backend: c.backend}
-	c.subjects = decrypter{req: &c.req, auth: &c.auth, read: &c.read, backend: c.backend, keys: c}
+	c.subjects = decrypter{req: &c.req, auth: &c.auth, read: &c.read, reads: c.backend.Reads, keys: c}
 	c.turn = scanTurn{queue: a.scans, req: &c.req}
 	c.resp = responseWriter{w: w, req: &c.req, usage: &c.usage, guard: c, fixed: &a.fixed,
 		closing: a.closing, unsent: a.budget.Unread(), head: c.resp.head, out: c.resp.out}
@@ -135,6 +133,10 @@ func (a *API) serve(rt *route, rawKey string, w http.ResponseWriter, r *http.Req
 // or the route cannot be served yet.
 func (c *call) runHandler() error {
 	if err := c.checkParams(); err != nil {
+		return err
+	}
+	if err := c.checkBackend(); err != nil {
+		c.body.unread = c.req.ContentLength != 0
 		return err
 	}
 	if err := c.checkLevel(); err != nil {
@@ -221,10 +223,8 @@ func (c *call) resetHeaders() {
 	if region := c.req.opt.Region; region != "" {
 		c.resp.head.add("X-Scribe-Region", region)
 	}
-	if node, ok := c.backend.(capability.GenerationReporter); ok {
-		if generation := node.Generation(); generation > 0 {
-			c.resp.head.addUint("X-Scribe-Generation", generation)
-		}
+	if generation := c.backend.Status.Generation(); generation > 0 {
+		c.resp.head.addUint("X-Scribe-Generation", generation)
 	}
 }
 

@@ -16,7 +16,7 @@ func TestStalledReaderOnReusedConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newModel()
 		m.put("a", strings.Repeat("x", 1<<20))
-		api := New(Options{Backend: Always(m)})
+		api := New(Options{Backend: serving(m)})
 		server, listener := api.Server(), make(pipeListener)
 		go server.Serve(listener)
 		defer server.Close()

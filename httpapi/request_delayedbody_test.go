@@ -55,7 +55,7 @@ func TestDelayedBody(t *testing.T) {
 				r.Header.Set("Authorization", "Bearer "+ring["leaked"])
 			}
 			w := httptest.NewRecorder()
-			New(Options{Backend: Always(m)}).ServeHTTP(w, r)
+			New(Options{Backend: serving(m)}).ServeHTTP(w, r)
 			if w.Code != 401 || len(m.changed) > 0 || len(m.log) != size {
 				t.Errorf("%s, started while unprotected=%v: %d %s", request, open, w.Code, w.Body)
 			}
@@ -73,7 +73,7 @@ func TestDelayedBodyAndExpiry(t *testing.T) {
 	r.RequestURI, r.ContentLength = "/v1/kv/a", 1
 	r.Header.Set("Authorization", "Bearer "+ring["brief"])
 	w, size := httptest.NewRecorder(), len(m.log)
-	New(Options{Backend: Always(m)}).ServeHTTP(w, r)
+	New(Options{Backend: serving(m)}).ServeHTTP(w, r)
 	if w.Code != 401 || len(m.log) != size {
 		t.Errorf("%d %s", w.Code, w.Body)
 	}

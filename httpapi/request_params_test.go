@@ -52,7 +52,7 @@ func TestEveryRouteIsDescribed(t *testing.T) {
 }
 
 func TestEveryRouteChecksItsParameters(t *testing.T) {
-	api := New(Options{Backend: Always(newModel())})
+	api := New(Options{Backend: serving(newModel())})
 	patterns := []string{"GET /short", "PUT /short", "DELETE /short"}
 	for pattern := range declaredRoutes() {
 		if pattern != unroutedPattern {
@@ -80,7 +80,7 @@ func TestEveryRouteChecksItsParameters(t *testing.T) {
 }
 
 func TestKnownParametersAreAccepted(t *testing.T) {
-	api := New(Options{Backend: Always(newModel())})
+	api := New(Options{Backend: serving(newModel())})
 	doRequest(api, "PUT /a?_=1", "").wantStatus(t, http.StatusCreated)
 	for _, request := range []string{"GET /v1/range?", "GET /v1/range?limit=1&&%70refix=a&", "GET /a?as_of_seq=0&_=1700000000&_"} {
 		doRequest(api, request, "").wantStatus(t, http.StatusOK)
@@ -88,7 +88,7 @@ func TestKnownParametersAreAccepted(t *testing.T) {
 }
 
 func TestUnknownParameterGetsAdvice(t *testing.T) {
-	api := New(Options{Backend: Always(newModel())})
+	api := New(Options{Backend: serving(newModel())})
 	for request, want := range map[string]string{
 		"GET /a?asof_seq=0":         "it takes proof, stored, seq, as_of_seq",
 		"GET /v1/entries?reverse=1": "it takes from",
@@ -110,7 +110,7 @@ func TestUnknownParameterGetsAdvice(t *testing.T) {
 }
 
 func TestIgnoredParameters(t *testing.T) {
-	api := New(Options{Backend: Always(newModel())})
+	api := New(Options{Backend: serving(newModel())})
 	for request, want := range map[string]string{
 		"GET /livez":                              "",
 		"GET /livez?limt=1&x&limt=2":              "limt, x",

@@ -212,23 +212,23 @@ func (q *query) parseConsistency() (consistency, error) {
 }
 
 // clusterTime returns the cluster's time, which determines when keys expire.
-func (az *authorization) clusterTime() time.Time { return az.backend.Clock().Now() }
+func (az *authorization) clusterTime() time.Time { return az.backend.Status.Clock().Now() }
 
 // meansNewest reports whether an as_of_time should select the newest state because it refers to the
 // present and the ledger's time is ahead of the clock. Proofs and filters do not use this rule,
 // because their callers check the times of the entries that they receive.
 func (rs *readState) meansNewest(micros int64) (bool, error) {
-	now := rs.backend.Clock()
+	now := rs.backend.Status.Clock()
 	if !now.MeansNewest(time.UnixMicro(micros)) {
 		return false, nil
 	}
 	// A time just before the clock does not mean the present if any entry's time lies between that
 	// time (inclusive) and the clock.
-	before, err := rs.backend.SeqAtTime(micros - 1)
+	before, err := rs.backend.Reads.SeqAtTime(micros - 1)
 	if err != nil {
 		return false, err
 	}
-	past, err := rs.backend.SeqAtTime(now.Cluster.UnixMicro() - 1)
+	past, err := rs.backend.Reads.SeqAtTime(now.Cluster.UnixMicro() - 1)
 	return past <= before, err
 }
 

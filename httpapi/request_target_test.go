@@ -170,7 +170,7 @@ func TestMethods(t *testing.T) {
 // bytes.
 func TestKeyRoundTrip(t *testing.T) {
 	m := newModel()
-	api := New(Options{Backend: Always(m)})
+	api := New(Options{Backend: serving(m)})
 	rapid.Check(t, func(t *rapid.T) {
 		key := rapid.SliceOfN(rapid.OneOf(rapid.Byte(), rapid.SampledFrom([]byte("/.%+?#"))), 1, 40).Draw(t, "key")
 		target := string(appendEscapedKey([]byte("/v1/kv/"), key))

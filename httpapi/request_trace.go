@@ -10,7 +10,7 @@ import (
 // background work can keep the request's context.
 type requestTrace struct {
 	timeline timeline.Timeline
-	record   func(TracedRequest)
+	record   func(timeline.Request)
 }
 
 // isTraced reports whether requests for the route can be sampled.
@@ -49,7 +49,7 @@ func (c *call) finishTrace(isAborted bool) {
 		return
 	}
 	// The method is the route's, because the request's can be any text.
-	r := TracedRequest{Method: c.req.route.method, Route: pathTemplate(c.req.route.path), Status: c.resp.status,
+	r := timeline.Request{Method: c.req.route.method, Route: pathTemplate(c.req.route.path), Status: c.resp.status,
 		Code: c.resp.code, IsAborted: isAborted, Start: c.req.start}
 	c.trace.timeline.Finish(&r)
 	c.trace.record(r)

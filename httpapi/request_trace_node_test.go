@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/httpapi"
+	"github.com/scribe-ledger/scribe/internal/base/timeline"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/server/wiring"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
@@ -16,8 +17,8 @@ import (
 // A traceLog keeps the traced requests by their traceparent headers.
 type traceLog struct{ requests sync.Map }
 
-func (l *traceLog) sample(traceparent string) func(httpapi.TracedRequest) {
-	return func(r httpapi.TracedRequest) { l.requests.Store(traceparent, r) }
+func (l *traceLog) sample(traceparent string) func(timeline.Request) {
+	return func(r timeline.Request) { l.requests.Store(traceparent, r) }
 }
 
 // wantStages waits for a traced request, and checks which of its stages are there.
@@ -28,7 +29,7 @@ func (l *traceLog) wantStages(t *testing.T, traceparent, present, absent string)
 		found, ok = l.requests.LoadAndDelete(traceparent)
 		return ok
 	})
-	r := found.(httpapi.TracedRequest)
+	r := found.(timeline.Request)
 
 	var stages []string
 	for _, w := range r.Waits {
@@ -69,14 +70,14 @@ func TestTraceShowsKeyStoreAndCheckpoint(t *testing.T) {
 		c.want(201, "PUT /v1/kv/k v")
 		c.want(200, "GET /checkpoint?current=1", "Traceparent: proof")
 		r, ok := log.requests.Load("proof")
-		return ok && slices.ContainsFunc(r.(httpapi.TracedRequest).Waits, func(w httpapi.TracedWait) bool { return w.Stage.String() == "checkpoint" })
+		return ok && slices.ContainsFunc(r.(timeline.Request).Waits, func(w timeline.Wait) bool { return w.Stage.String() == "checkpoint" })
 	})
 }
 
 func TestTraceShowsColdReadsAndTheirQueue(t *testing.T) {
 	f := startColdFixture(t, -1, false)
 	var log traceLog
-	backend := busyNode{wiring.NewBackend(f.root.node), &f.admissions}
+	backend := withBusyStore(wiring.NewBackend(f.root.node), &f.admissions)
 	api := httpapi.New(httpapi.Options{Backend: httpapi.Always(backend), Trace: log.sample})
 	f.root.serve(api)
 

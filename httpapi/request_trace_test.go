@@ -13,9 +13,9 @@ import (
 // TestUnsampledRequestAllocatesNothingMore keeps the commonest requests at the allocations that they
 // need without tracing.
 func TestUnsampledRequestAllocatesNothingMore(t *testing.T) {
-	sampleNone := func(string) func(TracedRequest) { return nil }
-	for _, trace := range []func(string) func(TracedRequest){nil, sampleNone} {
-		api := New(Options{Backend: Always(newInstantBackend(256)), Trace: trace})
+	sampleNone := func(string) func(timeline.Request) { return nil }
+	for _, trace := range []func(string) func(timeline.Request){nil, sampleNone} {
+		api := New(Options{Backend: serving(newInstantBackend(256)), Trace: trace})
 		for _, c := range []struct {
 			method, body string
 			most         float64
@@ -42,8 +42,8 @@ func TestUnsampledRequestAllocatesNothingMore(t *testing.T) {
 func TestTraceShowsTheWaitOfAScan(t *testing.T) {
 	r, q := newQueuedServer(t, 1)
 	close(q.start)
-	traced := make(chan TracedRequest, 1)
-	r.api.opt.Trace = func(string) func(TracedRequest) { return func(r TracedRequest) { traced <- r } }
+	traced := make(chan timeline.Request, 1)
+	r.api.opt.Trace = func(string) func(timeline.Request) { return func(r timeline.Request) { traced <- r } }
 
 	r.get("/v1/range").wantStatus(t, http.StatusOK)
 	if waits := (<-traced).Waits; waits[len(waits)-1].Stage != timeline.Queue {

@@ -21,7 +21,7 @@ func newAPIWithKeys(keys ...string) (*API, *model) {
 	for _, key := range keys {
 		m.put(key, "")
 	}
-	return New(Options{Backend: Always(m), Origins: []string{"https://example.com"}}), m
+	return New(Options{Backend: serving(m), Origins: []string{"https://example.com"}}), m
 }
 
 func TestEveryResponseHasCacheHeaders(t *testing.T) {
@@ -77,7 +77,7 @@ type rebuildingBackend struct{ *model }
 func (rebuildingBackend) Exists([]byte) (bool, error) { return false, ledger.ErrRebuilding }
 
 func TestUnavailableLedgerIsNotEmptyList(t *testing.T) {
-	api := New(Options{Backend: Always(rebuildingBackend{newModel()})})
+	api := New(Options{Backend: serving(rebuildingBackend{newModel()})})
 	for _, list := range []string{"range", "entries", "history/a"} {
 		doRequest(api, "GET /v1/"+list, "").wantProblem(t, 503, codeNotReady)
 	}

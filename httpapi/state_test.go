@@ -404,7 +404,7 @@ func TestLogLines(t *testing.T) {
 	var text bytes.Buffer
 	m := newModel()
 	level := slog.LevelInfo
-	api := New(Options{Backend: Always(m), Logger: slog.New(slog.NewTextHandler(&text, &slog.HandlerOptions{Level: &level}))})
+	api := New(Options{Backend: serving(m), Logger: slog.New(slog.NewTextHandler(&text, &slog.HandlerOptions{Level: &level}))})
 	ask := func(target string) *httptest.ResponseRecorder {
 		req := httptest.NewRequest("GET", target, nil)
 		req.Header.Set("X-Request-ID", "req-7")

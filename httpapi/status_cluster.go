@@ -57,7 +57,7 @@ func membersJSON(members []nodeapi.View) []memberJSON {
 // getStatus serves /cluster/status. Like all reads under /cluster, it returns this node's view
 // without contacting other members.
 func (h clusterHandler) getStatus(c *call) error {
-	n := readConditions(h.backend, h.opt)
+	n := readConditions(h.backend.Status, h.opt)
 	s := n.node
 	_, health := n.health()
 	return c.resp.encodeJSON(http.StatusOK, struct {
@@ -93,12 +93,12 @@ func (h clusterHandler) getStatus(c *call) error {
 func (h clusterHandler) getMembers(c *call) error {
 	return c.resp.encodeJSON(http.StatusOK, struct {
 		Members []memberJSON `json:"members"`
-	}{membersJSON(h.backend.Status().Members)})
+	}{membersJSON(h.backend.Status.Status().Members)})
 }
 
 // getLeader serves /cluster/leader.
 func (h clusterHandler) getLeader(c *call) error {
-	s := h.backend.Status()
+	s := h.backend.Status.Status()
 	if s.Leader == 0 {
 		return &nodeapi.Unavailable{Reason: nodeapi.NoLeader, Detail: "this node knows of no leader"}
 	}

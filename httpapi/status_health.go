@@ -136,7 +136,7 @@ func (h healthHandler) getHealth(c *call) error {
 	if isOperator {
 		keyProbe = h.probeKeys(c) // first, so that the conditions include its result
 	}
-	n := readConditions(h.backend, h.opt)
+	n := readConditions(h.backend.Status, h.opt)
 	s, access, now := &n.node, n.access, n.clock
 	status, body := n.health()
 	body.Region = h.opt.Region
@@ -148,7 +148,7 @@ func (h healthHandler) getHealth(c *call) error {
 			body.LeaderRegion = m.Region
 		}
 	}
-	if age := c.read.currentStaleness(); age.Known {
+	if age := h.staleness(); age.Known {
 		body.Staleness = new(age.Seconds())
 	}
 	if status != http.StatusOK {
@@ -186,7 +186,7 @@ func (h healthHandler) getHealth(c *call) error {
 
 // getReadiness serves /readyz, which is intended for load balancers.
 func (h healthHandler) getReadiness(c *call) error {
-	status, body := readConditions(h.backend, h.opt).health()
+	status, body := readConditions(h.backend.Status, h.opt).health()
 	all := c.auth.isOperator()
 	switch {
 	case h.draining.Load():
@@ -301,4 +301,12 @@ func (n *nodeConditions) problems() []condition.Report {
 		add(p.Code, p.Message)
 	}
 	return out
+}
+
+// staleness returns the age of the node's state, which is unknown while the node is closed.
+func (h healthHandler) staleness() clock.Staleness {
+	if h.backend.Closed != nil {
+		return clock.Staleness{}
+	}
+	return h.backend.Replica.Staleness()
 }

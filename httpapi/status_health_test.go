@@ -24,7 +24,7 @@ func TestEveryProblemHasRunbookLink(t *testing.T) {
 	m.status.WritesFaultCode = condition.DiskFull
 	m.tiered = nodeapi.TierStatus{Store: "s", Problem: "p"}
 	old := Certificate{Expires: time.Now(), Problem: "p"}
-	api := New(Options{Backend: Always(m), Access: func() Access { return Access{Open: "p", Client: old, Cluster: old} }})
+	api := New(Options{Backend: serving(m), Access: func() Access { return Access{Open: "p", Client: old, Cluster: old} }})
 	got := strings.Join(regexp.MustCompile(`#[a-z-]+`).FindAllString(doRequest(api, "GET /health", "").body, -1), "")
 	if got != "#a-full-disk"+ // then the conditions, and then the sections
 		"#a-full-disk#a-wrong-clock#the-store-is-away#a-damaged-disk#checkpoints-are-not-signed#any-other-fault"+
@@ -71,7 +71,7 @@ func TestStatusFollowsConditions(t *testing.T) {
 	} {
 		m, access := newModel(), Access{}
 		c.arrange(m, &access)
-		api := New(Options{Backend: Always(m), Access: func() Access { return access }})
+		api := New(Options{Backend: serving(m), Access: func() Access { return access }})
 		for _, route := range []string{"/health", "/readyz", "/cluster/status"} {
 			got := doRequest(api, "GET "+route, "").wantStatus(t, 200).decodeJSON(t)
 			if c.code == "" && got["status"] != "ok" || c.code != "" && (got["status"] != "degraded" || got["code"] != string(c.code)) {
@@ -83,7 +83,7 @@ func TestStatusFollowsConditions(t *testing.T) {
 
 func TestNoConditionMasksAnother(t *testing.T) {
 	m := newModel()
-	api := New(Options{Backend: Always(m)})
+	api := New(Options{Backend: serving(m)})
 	expect := func(codes []condition.Code, value string) {
 		t.Helper()
 		health, metrics := doRequest(api, "GET /health", "").body, doRequest(api, "GET /metrics/prometheus", "").body

@@ -12,7 +12,7 @@ func TestFailingJobsDoNotChangeReadiness(t *testing.T) {
 	keys := protectModel(t, m)
 	m.status.Problems = []condition.Report{{Code: condition.JobFailing, Message: "cannot a"}}
 	ofProcess := []condition.Report{{Code: condition.JobFailing, Message: "cannot b"}}
-	api := New(Options{Backend: Always(m), SharedSettings: map[string]string{"access.read_log_file": "set"},
+	api := New(Options{Backend: serving(m), SharedSettings: map[string]string{"access.read_log_file": "set"},
 		FailingJobs: func() []condition.Report { return ofProcess }})
 	wantHealth := func(parts ...string) {
 		t.Helper()

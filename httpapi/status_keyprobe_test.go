@@ -18,7 +18,7 @@ func (s *countingKeyService) Probe(context.Context) bool {
 func TestOnlyOperatorsProbeKeys(t *testing.T) {
 	m, service := newModel(), new(countingKeyService)
 	keys := protectModel(t, m)
-	api := New(Options{Backend: Always(m), KeyService: service})
+	api := New(Options{Backend: serving(m), KeyService: service})
 	maintainer := bearer(keys["maintainer"])
 	probing := []string{"GET /health?probe_keys=1", "GET /cluster/relay/1/health?probe_keys=1"}
 	for _, request := range probing {

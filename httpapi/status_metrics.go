@@ -148,7 +148,7 @@ func (h healthHandler) getMetricsSummary(c *call) error {
 		}
 		routes[cl.String()] = latencyJSON{count, toMillis(at[0]), toMillis(at[1]), toMillis(at[2]), buckets}
 	}
-	s := h.backend.Status()
+	s := h.backend.Status.Status()
 	return c.resp.encodeJSON(http.StatusOK, struct {
 		NodeID        uint64                 `json:"node_id"`
 		Role          string                 `json:"role"`
@@ -165,7 +165,7 @@ func (h healthHandler) getMetricsSummary(c *call) error {
 		Signing       *signingJSON           `json:"signing,omitempty"`
 	}{s.NodeID, s.Role, time.Since(h.metrics.started).Seconds(), s.Term, s.CommitIndex, s.AppliedIndex, s.TreeSize,
 		h.inFlight.Load(), h.budget.Held(), routes, diskJSON{s.FreeBytes, s.ReserveBytes},
-		tierSummary(h.backend.TierStatus()), signingOf(h.backend.SigningStatus())})
+		tierSummary(h.backend.Status.TierStatus()), signingOf(h.backend.Status.SigningStatus())})
 }
 
 func toMillis(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
@@ -226,7 +226,7 @@ func (m *healthMetrics) Collect(ch chan<- prometheus.Metric) {
 		}
 		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, labels...)
 	}
-	n := readConditions(m.api.opt.Backend(), &m.api.opt)
+	n := readConditions(m.api.opt.Backend().Status, &m.api.opt)
 	s, isPresent := &n.node, make(map[condition.Code]bool)
 	for _, code := range condition.All {
 		isPresent[code] = false

@@ -229,14 +229,14 @@ func (s *writeStream) flushResults() error {
 func (s *writeStream) appendReceipts(r streamResult) (n uint64, err error) {
 	c := s.c
 	// a lagging follower acknowledges writes before it applies them
-	if s.h.backend.NextSeq() < r.first+r.count {
+	if s.h.backend.Reads.NextSeq() < r.first+r.count {
 		ctx, cancel := context.WithTimeout(context.Background(), s.h.opt.RequestTimeout)
 		defer cancel()
-		if err := s.h.backend.Barrier(ctx); err != nil {
+		if err := s.h.backend.Replica.Barrier(ctx); err != nil {
 			return 0, err
 		}
 	}
-	it, err := s.h.backend.Entries(ledger.EntriesOptions{From: r.first, KeysOnly: true})
+	it, err := s.h.backend.Reads.Entries(ledger.EntriesOptions{From: r.first, KeysOnly: true})
 	if err != nil {
 		return 0, err
 	}

@@ -349,5 +349,5 @@ func (s *writeStream) writeAll(commands []*ledger.Command) ([]ledger.Result, err
 			}
 		}
 	}
-	return s.h.backend.WriteAll(c.req.deadlineContext(), commands), nil
+	return s.h.backend.Member.Writes.WriteAll(c.req.deadlineContext(), commands), nil
 }

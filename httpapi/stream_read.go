@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/quota"
-	"github.com/scribe-ledger/scribe/internal/server/capability"
 	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger"
 )
@@ -212,8 +211,8 @@ func (b *bodyBuffer) emitChunk(n, ops int) error {
 func (s *writeStream) admitOp(op *ledger.WriteOp, limits request.Limits, barrier *sharedBarrier) error {
 	s.subject.applyTo(op)
 	err := cmp.Or(limits.Check(op), s.c.auth.checkWritable(op.Key), s.c.auth.checkOpen(op, barrier), s.c.auth.restrictOp(op, 0))
-	if _, isMember := s.h.backend.(capability.LedgerOwner); err == nil && op.Subject != "" && isMember {
-		_, err = subjectKeys(s.h.backend)
+	if err == nil && op.Subject != "" {
+		_, err = s.h.backend.subjectKeys()
 	}
 	return err
 }

@@ -18,7 +18,7 @@ import (
 
 // writableKeys returns the subject keys for an administrative request.
 func (h subjectHandler) writableKeys(c *call) (*subject.Keys, error) {
-	if isArchive(h.backend) {
+	if h.backend.isArchive() {
 		return nil, &nodeapi.Unavailable{Reason: nodeapi.ReadOnly,
 			Detail: "this server reads from an archive and cannot manage subjects or their keys; ask a member of the cluster"}
 	}
@@ -80,7 +80,7 @@ func (h subjectHandler) appendToTrail(ctx context.Context, c *call, name string,
 	if err != nil {
 		return err
 	}
-	return h.backend.Record(ctx, c.auth.principal.Name, name, value)
+	return h.backend.Member.Writes.Record(ctx, c.auth.principal.Name, name, value)
 }
 
 // describeSubject serves POST /v1/admin/subjects/describe.

@@ -86,7 +86,7 @@ type decrypter struct {
 	req      *requestInfo
 	auth     *authorization
 	read     *readState
-	backend  EntryReader
+	reads    EntryReader
 	keys     subjectKeySource
 	asStored bool // the request has stored=1
 
@@ -137,10 +137,10 @@ func parseProtected(e *ledger.Entry) (*protectedValue, error) {
 // describe returns what the ledger knows about an encrypted entry. It does not need the key store.
 func (d *decrypter) describe(e *ledger.Entry) (*protectedValue, error) {
 	v, err := parseProtected(e)
-	if err != nil || !d.backend.Erasure().HasStatuses() {
+	if err != nil || !d.reads.Erasure().HasStatuses() {
 		return v, err
 	}
-	status, err := d.backend.SubjectStatus(v.Key.Subject)
+	status, err := d.reads.SubjectStatus(v.Key.Subject)
 	v.isErased = status.IsErased(v.Key)
 	v.isExpired = v.isErased && status.IsExpiry()
 	return v, err
@@ -158,7 +158,7 @@ func (d *decrypter) decrypt(e *ledger.Entry) (*protectedValue, error) {
 		if err != nil {
 			return nil, err
 		}
-		e, err = d.backend.Get(e.Key, ledger.Selector{Kind: ledger.BySeq, Seq: e.Seq})
+		e, err = d.reads.Get(e.Key, ledger.Selector{Kind: ledger.BySeq, Seq: e.Seq})
 		if err != nil {
 			return nil, err
 		}

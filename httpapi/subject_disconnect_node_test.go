@@ -13,13 +13,13 @@ import (
 // A leavingNode makes a client disconnect just before an entry of the audit trail is written. Each
 // subject of an erasure has one.
 type leavingNode struct {
-	wiring.Backend
+	httpapi.Writer
 	beforeRecord func()
 }
 
 func (b *leavingNode) Record(ctx context.Context, by, name string, value []byte) error {
 	b.beforeRecord()
-	return b.Backend.Record(ctx, by, name, value)
+	return b.Writer.Record(ctx, by, name, value)
 }
 
 // sendAndLeave sends a whole request, and disconnects before the nth entry of the audit trail, or
@@ -30,7 +30,8 @@ func (c *caller) sendAndLeave(text string, n int) {
 	if n == 0 {
 		disconnect()
 	}
-	backend := &leavingNode{wiring.NewBackend(c.node), func() {
+	backend := wiring.NewBackend(c.node)
+	backend.Member.Writes = &leavingNode{c.node, func() {
 		n--
 		if n == 0 {
 			disconnect()

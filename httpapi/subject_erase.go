@@ -50,7 +50,7 @@ func rejectsPendingReceipt(userAgent string) bool {
 // replaySubject serves POST /v1/admin/subjects/replay.
 func (h subjectHandler) replaySubject(c *call) error {
 	return h.serveAction(c, true, func(ctx context.Context, s *privacy.Service, r *privacy.Target) (any, error) {
-		if own := h.backend.Status().LedgerID; r.LedgerID != "" && r.LedgerID != own {
+		if own := h.backend.Status.Status().LedgerID; r.LedgerID != "" && r.LedgerID != own {
 			return nil, badRequest(fmt.Sprintf("nothing was changed: the list is that of the ledger %.100q, but this is the ledger %s; "+
 				"replay this ledger's list, or check the endpoint", r.LedgerID, own))
 		}

@@ -91,9 +91,9 @@ func (h subjectHandler) listSubjects(c *call) error {
 	if err := c.usage.reserveMemory(limit * listedStatusBytes); err != nil {
 		return err
 	}
-	page := statusPage{LedgerID: h.backend.Status().LedgerID, Subjects: []listedStatus{}, onlyHeld: onlyHeld}
-	if err = c.read.checkAvailable(); err == nil && h.backend.Erasure().HasStatuses() {
-		statuses := feed.Scan(h.backend, ledger.ScanOptions{AsOf: h.backend.NextSeq() - 1, Yield: c.turn.yield}, []access.Span{span})
+	page := statusPage{LedgerID: h.backend.Status.Status().LedgerID, Subjects: []listedStatus{}, onlyHeld: onlyHeld}
+	if err = c.read.checkAvailable(); err == nil && h.backend.Reads.Erasure().HasStatuses() {
+		statuses := feed.Scan(h.backend.Reads, ledger.ScanOptions{AsOf: h.backend.Reads.NextSeq() - 1, Yield: c.turn.yield}, []access.Span{span})
 		if c.auth.tenant() != "" {
 			err = page.fillForTenant(c, statuses, limit)
 		} else {
@@ -270,7 +270,7 @@ func (h subjectHandler) findErasedSubjects(c *call) error {
 		return err
 	}
 	erased := make([]bool, len(names))
-	if h.backend.Erasure().HasStatuses() {
+	if h.backend.Reads.Erasure().HasStatuses() {
 		keys, err := c.gatedSubjectKeys()
 		if err != nil {
 			return err
@@ -293,7 +293,7 @@ func (h subjectHandler) nameHeldTenants(c *call, page []listedStatus) {
 	ctx, cancel := c.req.shortWaitContext()
 	defer cancel()
 	service := newPrivacyService(c)
-	heldTenants := privacy.FindHeldTenants(c.auth.keys, h.backend.Erasure())
+	heldTenants := privacy.FindHeldTenants(c.auth.keys, h.backend.Reads.Erasure())
 	for i := range page {
 		item := &page[i]
 		switch {

@@ -21,12 +21,12 @@ const maxKeysPerTimeout = 256
 // cache. Each step has its own timeout, because a bulk load of new subjects would exceed the
 // write's timeout. If prepareKeys fails, nothing was written. The commands must have their subject
 // rules.
-func prepareKeys(ctx context.Context, backend StatusReporter, table *access.Table, timeout time.Duration, cmds ...*ledger.Command) error {
+func prepareKeys(ctx context.Context, backend *Backend, table *access.Table, timeout time.Duration, cmds ...*ledger.Command) error {
 	names := predictSubjects(table, cmds)
 	if len(names) <= maxKeysPerTimeout {
 		return nil
 	}
-	keys, err := subjectKeys(backend)
+	keys, err := backend.subjectKeys()
 	if err != nil {
 		return nil // the write reports why
 	}

@@ -6,7 +6,6 @@ import (
 	"net/http"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
-	"github.com/scribe-ledger/scribe/internal/server/capability"
 	"github.com/scribe-ledger/scribe/internal/server/privacy"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/sign"
@@ -17,8 +16,10 @@ func newPrivacyService(c *call) *privacy.Service {
 	tenants := tenantHandler{}.withBackend(c.backend)
 	keys, _ := c.gatedSubjectKeys() // CheckWritable reports the error.
 	host := privacy.Host{
-		Ledger: c.backend,
-		Keys:   keys,
+		Ledger:       c.backend.Reads,
+		AccessKeys:   c.backend.Keys,
+		SubjectIndex: c.backend.Lookups,
+		Keys:         keys,
 		CheckWritable: func() error {
 			_, err := tenants.subjects.writableKeys(c)
 			return err
@@ -26,12 +27,8 @@ func newPrivacyService(c *call) *privacy.Service {
 		WriterHistory:            c.writerHistory,
 		DescribeError:            func(err error) string { return classifyError(err, false).detail },
 		Schedule:                 tenants.schedule,
-		LastAccess:               func() *access.Table { return LastAccess(c.backend) },
 		FindFirstSeqAfterRestore: func() (uint64, error) { return findFirstSeqAfterRestore(c.backend) },
 		Thresholds:               c.thresholds(),
-	}
-	if owner, ok := c.backend.(capability.LedgerOwner); ok {
-		host.SubjectIndex = owner.Ledger
 	}
 	return &privacy.Service{Host: host, Caller: privacyCaller{c, tenants}, Turn: privacyTurn{c}}
 }
@@ -94,12 +91,12 @@ func privacyProblem(err error) *problem {
 
 // findFirstSeqAfterRestore returns the seq from which entries can have been written after the latest
 // restore or recovery. Without such an event, that is the ledger's end.
-func findFirstSeqAfterRestore(b Backend) (uint64, error) {
-	if restore := b.Status().Checklist; restore != nil {
-		return b.SeqAtTime(restore.Time.UnixMicro() - 1)
+func findFirstSeqAfterRestore(b *Backend) (uint64, error) {
+	if restore := b.Status.Status().Checklist; restore != nil {
+		return b.Reads.SeqAtTime(restore.Time.UnixMicro() - 1)
 	}
 	// An embedded ledger keeps no checklist, but its new signing key names the backup's last checkpoint.
-	if signing := b.Signing(); signing != nil && signing.Restored != "" {
+	if signing := b.Tree.Signing(); signing != nil && signing.Restored != "" {
 		change, _, err := sign.ParseChange(signing.Restored)
 		if err != nil {
 			return 0, err
@@ -108,5 +105,5 @@ func findFirstSeqAfterRestore(b Backend) (uint64, error) {
 			return change.Former.Size, nil
 		}
 	}
-	return b.NextSeq(), nil
+	return b.Reads.NextSeq(), nil
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
-	"github.com/scribe-ledger/scribe/internal/server/capability"
 	"github.com/scribe-ledger/scribe/internal/server/feed"
 	"github.com/scribe-ledger/scribe/internal/server/privacy"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -55,8 +54,8 @@ func (h subjectHandler) listRecords(c *call) error {
 		return err
 	}
 	var searchedFrom uint64
-	if owner, ok := h.backend.(capability.LedgerOwner); ok && isIndexedOnly {
-		searchedFrom, err = owner.Ledger().SubjectsIndexedFrom()
+	if h.backend.Lookups != nil && isIndexedOnly {
+		searchedFrom, err = h.backend.Lookups.SubjectsIndexedFrom()
 		if err != nil {
 			return err
 		}
@@ -75,8 +74,8 @@ func (h subjectHandler) listRecords(c *call) error {
 	f := &listFilter{isSelected: func(e *ledger.Entry) (bool, error) { return isRecord(e), nil }}
 	p.positions, p.isSparse = true, true
 	p.next = func(_ []byte, lastSeq uint64) string { return strconv.FormatUint(lastSeq+1, 10) }
-	walk := feed.OfSubjects(h.backend, ids, f.selectKeys(c), from, h.backend.NextSeq(), !p.values)
-	records := &filteredWalk{Walk: walk, c: c, reader: h.backend, filter: f, order: oldestFirst}
+	walk := feed.OfSubjects(h.backend.Reads, ids, f.selectKeys(c), from, h.backend.Reads.NextSeq(), !p.values)
+	records := &filteredWalk{Walk: walk, c: c, reader: h.backend.Reads, filter: f, order: oldestFirst}
 	if wantsPlaintextKeys {
 		search := plaintextSearch{records: records, isRecord: isRecord, from: searchedFrom, isOverdue: c.startPageTimer()}
 		f.isSelected = search.isSelected
@@ -99,7 +98,7 @@ func (h subjectHandler) identifyPerson(c *call, r *privacy.Target, isFirstPage b
 	}
 	r.Tenant = cmp.Or(own, r.Tenant)
 	keys, err := c.gatedSubjectKeys()
-	if err != nil || h.backend.Erasure().Revision == 0 { // No value has a subject yet.
+	if err != nil || h.backend.Reads.Erasure().Revision == 0 { // No value has a subject yet.
 		return [][16]byte{{}}, err
 	}
 	wait, cancel := c.req.waitContext()

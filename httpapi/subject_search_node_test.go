@@ -13,14 +13,14 @@ import (
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
-// A countingBackend counts the encrypted entries that the API reads in seq order.
-type countingBackend struct {
-	wiring.Backend
+// A countingReader counts the encrypted entries that the API reads in seq order.
+type countingReader struct {
+	httpapi.EntryReader
 	count *atomic.Int64
 }
 
-func (b countingBackend) Entries(o ledger.EntriesOptions) (ledger.Iterator, error) {
-	it, err := b.Backend.Entries(o)
+func (b countingReader) Entries(o ledger.EntriesOptions) (ledger.Iterator, error) {
+	it, err := b.EntryReader.Entries(o)
 	return countingIterator{it, b.count}, err
 }
 
@@ -77,7 +77,8 @@ func TestTenantReadsOneValueOfEachSubject(t *testing.T) {
 	var api httpapi.Options
 	admin, shop, clinic := startTenants(t, func(_ *node.Options, o *httpapi.Options) { api = *o })
 	read := new(atomic.Int64)
-	api.Backend = httpapi.Always(countingBackend{wiring.NewBackend(admin.node), read})
+	count := func(r httpapi.EntryReader) httpapi.EntryReader { return countingReader{r, read} }
+	api.Backend = httpapi.Always(wrapReads(wiring.NewBackend(admin.node), count))
 	admin.serve(httpapi.New(api))
 
 	var ann string

@@ -18,7 +18,7 @@ type tenantHandler struct {
 	subjects subjectHandler
 }
 
-func (h tenantHandler) withBackend(b Backend) tenantHandler {
+func (h tenantHandler) withBackend(b *Backend) tenantHandler {
 	return tenantHandler{h.keys.withBackend(b), h.subjects.withBackend(b)}
 }
 
@@ -45,7 +45,7 @@ func (h tenantHandler) describeTenant(t *access.Tenant) tenantJSON {
 		Closed:    t.IsClosed,
 		CreatedBy: t.CreatedBy,
 		Keys:      emptyIfNil(t.Keys),
-		Hold:      h.subjects.backend.Erasure().Retention.IsHeld(t.Name),
+		Hold:      h.subjects.backend.Reads.Erasure().Retention.IsHeld(t.Name),
 		Retention: retentionState,
 	}
 }
@@ -72,7 +72,7 @@ func (h tenantHandler) currentKeys(c *call, q *query) (*access.Table, error) {
 	if err := c.read.awaitConsistency(q); err != nil {
 		return nil, err
 	}
-	return h.keys.backend.Access()
+	return h.keys.backend.Keys.Access()
 }
 
 // listTenants serves GET /v1/admin/tenants. The cursor is the last name.
@@ -175,14 +175,14 @@ func checkProvisionedKey(c *call, keys *access.Table, k *access.Key) error {
 		return forbidden("a provisioner can grant only the prefixes of the tenant")
 	}
 	// Records and idempotency keys know a writer by its name, so the name of another must not be reused.
-	_, err := c.backend.Peek(keys.EntryKey(k.Name), ledger.Selector{})
+	_, err := c.backend.Reads.Peek(keys.EntryKey(k.Name), ledger.Selector{})
 	revoked, ok := errors.AsType[*ledger.NotFoundError](err)
 	if err == nil || (ok && !revoked.Tombstone) {
 		return nil
 	}
 	var last *ledger.Entry
 	if ok {
-		last, err = c.backend.Get(keys.EntryKey(k.Name), ledger.Selector{Kind: ledger.AsOfSeq, Seq: revoked.Seq - 1})
+		last, err = c.backend.Reads.Get(keys.EntryKey(k.Name), ledger.Selector{Kind: ledger.AsOfSeq, Seq: revoked.Seq - 1})
 	}
 	if err != nil {
 		return classifyError(err, false)

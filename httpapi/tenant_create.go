@@ -153,7 +153,7 @@ func (h tenantHandler) checkUnused(keys *access.Table, t *access.Tenant) error {
 	if slices.ContainsFunc(keys.Keys(), claimsPrefix) {
 		return fmt.Errorf("%w: another access key has a prefix, so only an admin can give it to a tenant", access.ErrTenantConflict)
 	}
-	walk := feed.Selected(h.subjects.backend, privacy.SelectPrefixes(t.Prefixes...), 0, h.subjects.backend.NextSeq(), true)
+	walk := feed.Selected(h.subjects.backend.Reads, privacy.SelectPrefixes(t.Prefixes...), 0, h.subjects.backend.Reads.NextSeq(), true)
 	defer walk.Close()
 	if walk.Next() {
 		return fmt.Errorf("%w: a prefix has been written before, so only an admin can give it to a tenant", access.ErrTenantConflict)

@@ -7,7 +7,6 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/retention"
-	"github.com/scribe-ledger/scribe/internal/server/capability"
 	"github.com/scribe-ledger/scribe/internal/server/request"
 )
 
@@ -24,8 +23,8 @@ type retentionJSON struct {
 
 // schedule returns the state of expiry. It is zero on a server that is no member, where nothing is due.
 func (h tenantHandler) schedule() retention.Schedule {
-	if node, ok := h.subjects.backend.(capability.ExpiryScheduler); ok {
-		return node.ExpirySchedule()
+	if member := h.subjects.backend.Member; member != nil {
+		return member.Storage.ExpirySchedule()
 	}
 	return retention.Schedule{}
 }

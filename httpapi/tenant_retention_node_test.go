@@ -410,29 +410,31 @@ func TestOnlyTheOwnerExpiresAndATakeoverPauses(t *testing.T) {
 
 // A laggingScheduler shows an older schedule until it has passed a barrier, as a follower can.
 type laggingScheduler struct {
-	wiring.Backend
+	*node.Node
 	older       retention.Schedule
 	hasCaughtUp atomic.Bool
 }
 
 func (b *laggingScheduler) ExpirySchedule() retention.Schedule {
 	if b.hasCaughtUp.Load() {
-		return b.Backend.ExpirySchedule()
+		return b.Node.ExpirySchedule()
 	}
 	return b.older
 }
 
 func (b *laggingScheduler) Barrier(ctx context.Context) error {
 	b.hasCaughtUp.Store(true)
-	return b.Backend.Barrier(ctx)
+	return b.Node.Barrier(ctx)
 }
 
 func TestLaggingNodeResumesExpiry(t *testing.T) {
 	r := startRetention(t)
 	n := r.admin.node
-	follower := &laggingScheduler{Backend: wiring.NewBackend(n), older: n.ExpirySchedule()}
+	follower := &laggingScheduler{Node: n, older: n.ExpirySchedule()}
+	parts := wiring.NewBackend(n)
+	parts.Member.Storage, parts.Replica = follower, follower
 	testkit.NoError(t, n.Subjects().PauseExpiry(t.Context()))
-	r.admin.serve(httpapi.New(httpapi.Options{Backend: httpapi.Always(follower)}))
+	r.admin.serve(httpapi.New(httpapi.Options{Backend: httpapi.Always(parts)}))
 	r.admin.want(200, "POST /v1/admin/expiry/resume")
 	r.job.want(200, "POST /v1/admin/expiry")
 }

@@ -61,13 +61,13 @@ func (h streamHandler) serveWatch(c *call) error {
 	if w.start.tagged {
 		c.resp.head.add("X-Scribe-Position", w.start.String())
 	}
-	c.resp.head.add("X-Scribe-Cluster", h.backend.Status().ClusterID)
+	c.resp.head.add("X-Scribe-Cluster", h.backend.Status.Status().ClusterID)
 	if c.resp.startStreaming(media) != nil || c.req.Method == http.MethodHead {
 		return nil
 	}
 	if w.beyondEnd {
 		w.addBeyondEndNotice()
-	} else if w.next <= h.backend.NextSeq() {
+	} else if w.next <= h.backend.Reads.NextSeq() {
 		w.addResumeID(w.start)
 	}
 	if err := w.followEntries(); !errors.Is(err, errDisconnected) {
@@ -131,9 +131,9 @@ func (h streamHandler) prepareWatch(c *call) (*watchStream, error) {
 	if resumed != nil {
 		from = resumed.Size
 	} else if !given && w.filter.From == nil {
-		from = h.backend.NextSeq()
+		from = h.backend.Reads.NextSeq()
 	}
-	if w.next, err = seekFromTime(h.backend, &w.filter, from); err != nil {
+	if w.next, err = seekFromTime(h.backend.Reads, &w.filter, from); err != nil {
 		return nil, err
 	}
 	if whole {
@@ -219,7 +219,7 @@ func (w *watchStream) followEntries() error {
 
 // sendSpan sends the matching entries of a span, leaving the last chunk buffered.
 func (w *watchStream) sendSpan(s feed.Span) error {
-	w.out.walk = walkFeed(w.c, w.h.backend, s.First, s.End, &w.filter, w.out.values)
+	w.out.walk = walkFeed(w.c, w.h.backend.Reads, s.First, s.End, &w.filter, w.out.values)
 	w.collectUnreadableSeqs()
 	defer func() {
 		w.out.walk.Close()
@@ -254,6 +254,15 @@ func (w *watchStream) pollHeartbeat() error {
 	}
 }
 
+// watchedLedger returns the ledger in which the hub looks for new entries. The watches outlive a node
+// that is closed, until their next heartbeat.
+func watchedLedger(b *Backend) feed.Ledger {
+	if b.Closed != nil {
+		return nil
+	}
+	return b.Reads
+}
+
 // sendHeartbeat keeps proxies from closing an idle watch. A heartbeat promises that nothing was
 // written, so it requires a read barrier unless the watch allows stale reads. A node that is
 // partitioned from the quorum therefore ends all watches that do not allow stale reads. One failed
@@ -269,7 +278,7 @@ func (w *watchStream) sendHeartbeat() error {
 	if !c.read.localOnly {
 		ctx, cancel := context.WithTimeout(c.req.Context(), w.h.opt.Heartbeat/3)
 		defer cancel()
-		if err := w.h.backend.Barrier(ctx); err == nil {
+		if err := w.h.backend.Replica.Barrier(ctx); err == nil {
 			w.failedBarriers = 0
 		} else {
 			w.failedBarriers++

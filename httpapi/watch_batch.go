@@ -21,13 +21,13 @@ func (f *batchFramer) isInEvent() bool { return f != nil && f.end > 0 }
 
 // alignToBatch moves the start of the watch back to the first entry of its batch.
 func (w *watchStream) alignToBatch() error {
-	switch size := w.h.backend.NextSeq(); {
+	switch size := w.h.backend.Reads.NextSeq(); {
 	case w.next > size:
 		return badRequest("a watch with whole_batches cannot start beyond the end of the ledger, because that seq may fall inside a batch")
 	case w.next == size:
 		return nil // the entries of a batch become visible together
 	}
-	it, err := w.h.backend.Entries(ledger.EntriesOptions{From: w.next, KeysOnly: true})
+	it, err := w.h.backend.Reads.Entries(ledger.EntriesOptions{From: w.next, KeysOnly: true})
 	if err != nil {
 		return err
 	}

@@ -110,7 +110,7 @@ func TestWatchWholeBatches(t *testing.T) {
 // TestLiveWholeBatches follows batches whose selected entries are in separate spans and chunks.
 func TestLiveWholeBatches(t *testing.T) {
 	x := newWritableFixture(t)
-	r := newTestServer(t, func(o *Options) { o.Backend = Always(x) })
+	r := newTestServer(t, func(o *Options) { o.Backend = serving(x) })
 	events := r.open("GET /v1/watch?whole_batches=1&prefix=a/")
 	lines := r.open("GET /v1/watch?whole_batches=1&prefix=a/&keys_only=1", asLines)
 	keys := slices.Concat([]string{"a/1"}, slices.Repeat([]string{"b"}, 2*watchScanLimit), []string{"a/2", "b"})

@@ -57,7 +57,7 @@ func (w *watchStream) readsStatuses() bool { return w.erasures || w.expiries }
 
 // sendSpans sends the matching entries of spans, and the erasures between them if those are requested.
 func (w *watchStream) sendSpans(spans []feed.Span) error {
-	if w.readsStatuses() && len(spans) > 0 && w.h.backend.Erasure().HasStatuses() {
+	if w.readsStatuses() && len(spans) > 0 && w.h.backend.Reads.Erasure().HasStatuses() {
 		return w.sendWithErasures(spans[0].First, spans[len(spans)-1].End)
 	}
 	for _, s := range spans {
@@ -92,7 +92,7 @@ func (w *watchStream) sendWithErasures(first, end uint64) error {
 // findErasures returns the erasures with from <= seq < through, where through is at most end.
 func (w *watchStream) findErasures(from, end uint64) (events []*erasureEvent, through uint64, _ error) {
 	statuses := ledger.KeySpan{Start: []byte(system.StatusPrefix), End: access.After(system.StatusPrefix)}
-	walk := feed.Selected(w.h.backend, &ledger.Selection{Spans: []ledger.KeySpan{statuses}}, from, end, false)
+	walk := feed.Selected(w.h.backend.Reads, &ledger.Selection{Spans: []ledger.KeySpan{statuses}}, from, end, false)
 	defer walk.Close()
 	for n := 0; walk.Next(); n++ {
 		if w.c.thresholds().IsReached("httpapi.maxWatchedStatuses", n, maxWatchedStatuses) {
@@ -165,7 +165,7 @@ func isErasureOfPerson(previous, status erasure.Status) bool {
 
 // statusBefore returns the status that the status entry e has replaced.
 func (w *watchStream) statusBefore(e *ledger.Entry) (erasure.Status, error) {
-	previous, err := w.h.backend.Get(e.Key, ledger.Selector{Kind: ledger.AsOfSeq, Seq: e.Seq - 1})
+	previous, err := w.h.backend.Reads.Get(e.Key, ledger.Selector{Kind: ledger.AsOfSeq, Seq: e.Seq - 1})
 	if errors.As(err, new(*ledger.NotFoundError)) {
 		return erasure.Status{}, nil
 	} else if err != nil {

@@ -129,7 +129,7 @@ func (b *partitionedBackend) Barrier(context.Context) error {
 
 func TestWatchOnPartitionedNode(t *testing.T) {
 	b := &partitionedBackend{model: newModel()}
-	r := newTestServer(t, func(o *Options) { o.Backend, o.Heartbeat = Always(b), time.Millisecond })
+	r := newTestServer(t, func(o *Options) { o.Backend, o.Heartbeat = serving(b), time.Millisecond })
 	confirmed, stale := r.open("GET /v1/watch", asLines).expectLines(`^$`), r.open("GET /v1/watch?consistency=stale", asLines)
 	r.open("GET /v1/watch").expectLines(`^id:start$`, `^$`, `^:$`, `^:$`)
 	b.alone.Store(true)
@@ -156,7 +156,7 @@ func TestSlowWatcherGetsResumePosition(t *testing.T) {
 			m.put("a", "v")
 		}
 		client := slowWriter{httptest.NewRecorder(), 20 * time.Second}
-		New(Options{Backend: Always(m)}).ServeHTTP(client, httptest.NewRequest("GET", "/v1/watch?from=0", nil))
+		New(Options{Backend: serving(m)}).ServeHTTP(client, httptest.NewRequest("GET", "/v1/watch?from=0", nil))
 		body := client.Body.String()
 		sent := strings.Count(body, "event: entry")
 		end := regexp.MustCompile(fmt.Sprintf(`too slowly","position":"%d-[0-9a-f]{16}","resume":%d}\n\n$`, sent-1, sent))

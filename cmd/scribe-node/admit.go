@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
@@ -30,18 +31,22 @@ type admitter struct {
 
 func (a *admitter) admitNode(ctx context.Context, r nodeapi.JoinRequest, authenticated bool) (nodeapi.JoinResult, error) {
 	backend := a.slot.backend()
-	keys, err := backend.Access()
+	keys, err := backend.Keys.Access()
+	if err != nil {
+		return nodeapi.JoinResult{}, err
+	}
+	member, err := backend.RequireMember()
 	switch {
 	case err != nil:
 	case keys.Protected() && !authenticated:
 		err = errors.New("the ledger is protected, so joining by discovery requires cluster.secret or a member certificate")
 	case keys.Protected():
-		err = a.auditJoin(ctx, r)
+		err = a.auditJoin(ctx, member.Writes, r)
 	}
 	if err != nil {
 		return nodeapi.JoinResult{}, err
 	}
-	result, err := backend.Join(ctx, r)
+	result, err := member.Cluster.Join(ctx, r)
 	if err != nil {
 		return result, err
 	}
@@ -50,7 +55,7 @@ func (a *admitter) admitNode(ctx context.Context, r nodeapi.JoinRequest, authent
 }
 
 // auditJoin records a join in the audit trail before it is performed, as the HTTP API does.
-func (a *admitter) auditJoin(ctx context.Context, r nodeapi.JoinRequest) error {
+func (a *admitter) auditJoin(ctx context.Context, trail httpapi.Writer, r nodeapi.JoinRequest) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if slices.Contains(a.recorded, r) {
@@ -61,7 +66,7 @@ func (a *admitter) auditJoin(ctx context.Context, r nodeapi.JoinRequest) error {
 	if err != nil {
 		return err
 	}
-	if err := a.slot.backend().Record(ctx, discoveryPrincipal, fmt.Sprintf("members/%d", r.NodeID), value); err != nil {
+	if err := trail.Record(ctx, discoveryPrincipal, fmt.Sprintf("members/%d", r.NodeID), value); err != nil {
 		return err
 	}
 	a.recorded = append(a.recorded[max(0, len(a.recorded)-raft.MaxMembers):], r)
@@ -69,7 +74,7 @@ func (a *admitter) auditJoin(ctx context.Context, r nodeapi.JoinRequest) error {
 }
 
 // Status adds the warnings of discovery, and the wait for access keys, to the node's status.
-func (o nodeBackend) Status() nodeapi.Status {
+func (o servingNode) Status() nodeapi.Status {
 	s := o.Node.Status()
 	if s.Ready && o.isAwaitingKeys() {
 		s.Ready, s.WarningCode, s.Warning = false, condition.Starting, o.required.reason

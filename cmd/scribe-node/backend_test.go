@@ -16,7 +16,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/transport"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/server/config"
-	"github.com/scribe-ledger/scribe/internal/server/wiring"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/tlog"
@@ -97,7 +96,11 @@ func TestSlotReplacesNode(t *testing.T) {
 	<-m.Ready()
 	s := newSlot(1)
 	write := func() error {
-		_, err := s.backend().Write(context.Background(), &ledger.Command{Ops: []ledger.WriteOp{{Op: tlog.OpPut, Key: []byte("a")}}})
+		member, err := s.backend().RequireMember()
+		if err != nil {
+			return err
+		}
+		_, err = member.Writes.Write(context.Background(), &ledger.Command{Ops: []ledger.WriteOp{{Op: tlog.OpPut, Key: []byte("a")}}})
 		return err
 	}
 	s.setPlaceholder(&placeholder{reason: "rebuilt", failed: true, next: m.Node})
@@ -105,20 +108,20 @@ func TestSlotReplacesNode(t *testing.T) {
 	if err := write(); !errors.As(err, &unavailable) || unavailable.Reason != nodeapi.NotReady {
 		t.Errorf("write before the node is installed: %v", err)
 	}
-	if st := s.backend().Status(); st.Fault != "rebuilt" || st.Ready || st.ClusterID == "" || st.Leader != 1 {
+	if st := s.backend().Status.Status(); st.Fault != "rebuilt" || st.Ready || st.ClusterID == "" || st.Leader != 1 {
 		t.Errorf("%+v", st)
 	}
-	s.setBackend(nodeBackend{wiring.NewBackend(m.Node), nil, nil, nil, nil})
-	if err := write(); err != nil || s.backend().NextSeq() != 1 {
-		t.Errorf("%v, %d entries", err, s.backend().NextSeq())
+	s.setNode(servingNode{Node: m.Node}, nil)
+	if err := write(); err != nil || s.backend().Reads.NextSeq() != 1 {
+		t.Errorf("%v, %d entries", err, s.backend().Reads.NextSeq())
 	}
-	if st := s.backend().Status(); st.Fault != "" || !st.Ready {
+	if st := s.backend().Status.Status(); st.Fault != "" || !st.Ready {
 		t.Errorf("%+v", st)
 	}
-	if e, err := s.backend().Get([]byte("a"), ledger.Selector{}); err != nil || e.Seq != 0 {
+	if e, err := s.backend().Reads.Get([]byte("a"), ledger.Selector{}); err != nil || e.Seq != 0 {
 		t.Errorf("%v, %v", e, err)
 	}
-	if _, _, _, err := s.backend().Consistency(0, 1); err != nil {
+	if _, _, _, err := s.backend().Tree.Consistency(0, 1); err != nil {
 		t.Error(err)
 	}
 	if err := m.close(); err != nil {
@@ -129,20 +132,25 @@ func TestSlotReplacesNode(t *testing.T) {
 	}
 }
 
-// protectedBackend is a backend whose ledger has access keys.
-type protectedBackend struct {
-	httpapi.Backend
-	keys *access.Table
+// fixedKeys are the access keys of a ledger.
+type fixedKeys struct{ keys *access.Table }
+
+func (*fixedKeys) AwaitLeader(context.Context) {}
+
+func (k *fixedKeys) Access() (*access.Table, error) { return k.keys, nil }
+
+func (k *fixedKeys) LastAccess() *access.Table { return k.keys }
+
+// protectedBackend returns a backend whose ledger has access keys.
+func protectedBackend(keys *access.Table) *httpapi.Backend {
+	return &httpapi.Backend{Keys: &fixedKeys{keys}}
 }
-
-func (b *protectedBackend) AwaitLeader(context.Context) {}
-
-func (b *protectedBackend) Access() (*access.Table, error) { return b.keys, nil }
 
 // The placeholder's status requires an access key if the previous node's did.
 func TestPlaceholderStaysProtected(t *testing.T) {
 	s := newSlot(1)
-	s.setBackend(&protectedBackend{keys: (*access.Table)(nil).With(access.DefaultPrefix, 0, []byte(access.DefaultPrefix+"keys/a"), []byte("{}"))})
+	keys := (*access.Table)(nil).With(access.DefaultPrefix, 0, []byte(access.DefaultPrefix+"keys/a"), []byte("{}"))
+	s.setBackend(protectedBackend(keys))
 	for range 2 { // each placeholder passes the keys on to the next
 		s.setPlaceholder(&placeholder{reason: "the reason", failed: true})
 	}
@@ -175,7 +183,8 @@ func TestStartingNodeIsProtected(t *testing.T) {
 
 // singleKeyBackend is a backend that holds one entry or none.
 type singleKeyBackend struct {
-	httpapi.Backend
+	httpapi.EntryReader
+	httpapi.Replica
 	has     bool
 	barrier func()
 }
@@ -185,9 +194,9 @@ func (b *singleKeyBackend) Barrier(context.Context) error {
 	return nil
 }
 
-func (b *singleKeyBackend) AwaitLeader(context.Context) {}
-
-func (b *singleKeyBackend) Access() (*access.Table, error) { return nil, nil }
+func (b *singleKeyBackend) parts() *httpapi.Backend {
+	return &httpapi.Backend{Status: new(placeholder), Keys: new(fixedKeys), View: httpapi.View{Reads: b}, Replica: b}
+}
 
 func (b *singleKeyBackend) Peek(key []byte, _ ledger.Selector) (*ledger.Entry, error) {
 	if !b.has {
@@ -201,8 +210,8 @@ func (b *singleKeyBackend) Peek(key []byte, _ ledger.Selector) (*ledger.Entry, e
 func TestBarrierAndReadUseSameNode(t *testing.T) {
 	s := newSlot(1)
 	after := &singleKeyBackend{}
-	before := &singleKeyBackend{has: true, barrier: func() { s.setBackend(after) }}
-	s.setBackend(before)
+	before := &singleKeyBackend{has: true, barrier: func() { s.setBackend(after.parts()) }}
+	s.setBackend(before.parts())
 	w := httptest.NewRecorder()
 	r := httptest.NewRequest("GET", "/v1/kv/a", nil)
 	httpapi.New(httpapi.Options{Backend: s.backend}).ServeHTTP(w, r)

@@ -19,7 +19,7 @@ const (
 // the banner, and a node rejects it while it lacks the access key.
 func (p *process) awaitLedgerKeys() <-chan struct{} {
 	done := make(chan struct{})
-	backend := p.newBackend()
+	backend := p.servingNode()
 	lacksKey := func() bool { return len(backend.SigningStatus().Keys) == 0 || backend.isAwaitingKeys() }
 	p.access.watches.Go(func() {
 		defer close(done)

@@ -88,7 +88,7 @@ func (c *cosigning) addStatus(s *nodeapi.SigningStatus) {
 }
 
 // SigningStatus returns the node's signing status, including the witnesses.
-func (o nodeBackend) SigningStatus() nodeapi.SigningStatus {
+func (o servingNode) SigningStatus() nodeapi.SigningStatus {
 	s := o.Node.SigningStatus()
 	o.witnesses.addStatus(&s)
 	return s

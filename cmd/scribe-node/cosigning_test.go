@@ -102,7 +102,7 @@ func TestRequiredWitness(t *testing.T) {
 	defer p.node.close()
 	p.witnesses.setLedger(p.node.Ledger())
 	<-p.node.Ready()
-	now := p.newBackend()
+	now := p.servingNode()
 	if _, err := now.Write(t.Context(), &ledger.Command{Ops: []ledger.WriteOp{{Op: tlog.OpPut, Key: []byte("a")}}}); err != nil {
 		t.Fatal(err)
 	}
@@ -131,7 +131,7 @@ func TestRequiredWitness(t *testing.T) {
 	await("its cosignature", func(s nodeapi.SigningStatus) bool {
 		return s.Warning == "" && s.Shown == 1 && s.Witnesses[0].Cosigned == 1 && s.Witnesses[0].Problem == ""
 	})
-	if _, err := policy.Open(now.Signing().Shown.Note, now.SigningStatus().Keys...); err != nil {
+	if _, err := policy.Open(now.Ledger().Signing().Shown.Note, now.SigningStatus().Keys...); err != nil {
 		t.Error(err)
 	}
 }

@@ -124,16 +124,16 @@ func (p *process) startFinder(state discovery.State, cluster string, alone bool)
 }
 
 func (p *process) isFenced() bool {
-	o, ok := p.slot.backend().(nodeBackend)
-	return ok && o.Node.Status().Fenced != nil
+	n := p.slot.node()
+	return n != nil && n.Status().Fenced != nil
 }
 
 // isLedgerProtected reports whether the ledger has access keys. It returns an error unless the node
 // is ready, because a node that is starting or catching up may not have seen the first key.
 func (p *process) isLedgerProtected() (bool, error) {
 	backend := p.slot.backend()
-	isReady := backend.Status().Ready
-	keys, err := backend.Access()
+	isReady := backend.Status.Status().Ready
+	keys, err := backend.Keys.Access()
 	if err != nil {
 		return false, err
 	}

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/internal/base/backoff"
 	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
@@ -109,7 +108,10 @@ func (p *process) addKey(ctx context.Context, what, principal string, change fun
 	job := condition.Job{Goal: "create " + what}
 	defer p.logs.jobs.Forget(job)
 	for {
-		err := p.slot.backend().ChangeKeys(ctx, principal, change)
+		member, err := p.slot.backend().RequireMember()
+		if err == nil {
+			err = member.Keys.ChangeKeys(ctx, principal, change)
+		}
 		p.logs.jobs.Record(job, time.Now(), err)
 		switch {
 		case err == nil:
@@ -143,11 +145,11 @@ func (p *process) watchProtection(ctx context.Context) {
 }
 
 // isProtected reports whether, as far as this node knows, every request requires an access key.
-func (p *process) isProtected() bool { return httpapi.Protected(p.slot.backend()) }
+func (p *process) isProtected() bool { return p.slot.backend().IsProtected() }
 
 // hasKeys reports whether this node knows of any access keys.
 func (p *process) hasKeys() bool {
-	keys, err := p.slot.backend().Access()
+	keys, err := p.slot.backend().Keys.Access()
 	return err == nil && keys.Protected()
 }
 
@@ -196,7 +198,8 @@ func (p *process) requireKeys() error {
 func (p *process) endRestoreProtection(from *archive.Published) {
 	if p.config.Archive.RestoreFrom != "" && p.required == nil && !isProtectedDir(p.config.Node.DataDir) &&
 		(from == nil || len(from.State.Access) == 0) {
-		p.slot.setBackend(&placeholder{id: p.slot.id, reason: "this node is starting", code: condition.Starting})
+		unprotected := &placeholder{id: p.slot.id, reason: "this node is starting", code: condition.Starting}
+		p.slot.setBackend(unprotected.backend())
 	}
 }
 
@@ -206,10 +209,10 @@ func firstKey(secret access.Secret) access.Key {
 }
 
 // isAwaitingKeys reports whether the ledger must be protected but has no access keys on this node.
-func (o nodeBackend) isAwaitingKeys() bool { return o.required != nil && o.Node.LastAccess() == nil }
+func (o servingNode) isAwaitingKeys() bool { return o.required != nil && o.Node.LastAccess() == nil }
 
 // Access returns the node's key table, or an error while the node awaits the first access key.
-func (o nodeBackend) Access() (*access.Table, error) {
+func (o servingNode) Access() (*access.Table, error) {
 	keys, err := o.Node.Access()
 	if o.required != nil && err == nil && keys == nil {
 		return nil, &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: o.required.reason}
@@ -219,7 +222,7 @@ func (o nodeBackend) Access() (*access.Table, error) {
 
 // LastAccess returns the node's last known access keys, or the key from access.admin_key_file if
 // the node knows none.
-func (o nodeBackend) LastAccess() *access.Table {
+func (o servingNode) LastAccess() *access.Table {
 	if o.isAwaitingKeys() {
 		return o.required.keys
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/server/config"
@@ -22,7 +23,8 @@ import (
 
 // keyChangeBackend applies access key changes like a node, after failing a number of times.
 type keyChangeBackend struct {
-	protectedBackend
+	fixedKeys
+	httpapi.KeyManager
 	failures int
 	tries    int
 }
@@ -55,7 +57,7 @@ func TestFirstKey(t *testing.T) {
 		t.Fatal(err)
 	}
 	k := &keyChangeBackend{failures: 2}
-	p.slot.setBackend(k)
+	p.slot.setBackend(&httpapi.Backend{Keys: k, Member: &httpapi.Member{Keys: k}})
 	p.makeFirstKey(context.Background(), *hash)
 	who, err := k.keys.Authenticate(secret, time.Now())
 	if err != nil || who.Name != "admin" || who.Role != access.Admin || k.keys.Prefix() != "own/" || k.tries != 3 {

@@ -12,7 +12,7 @@ func (p *process) notifySystemd() *systemdNotifier {
 
 // statusSummary returns the line shown by systemctl status.
 func (s *backendSlot) statusSummary() (text string, ready bool) {
-	st := s.backend().Status()
+	st := s.backend().Status.Status()
 	trouble := cmp.Or(st.Fault, st.Warning, st.WritesFault)
 	switch {
 	case !st.Ready && st.Leader == 0:
@@ -29,8 +29,8 @@ func (s *backendSlot) statusSummary() (text string, ready bool) {
 
 // activeSteps returns the steps in progress on the serving node, or nil if no node is serving.
 func (s *backendSlot) activeSteps() map[string]uint64 {
-	if o, ok := s.backend().(nodeBackend); ok {
-		return o.Steps()
+	if n := s.node(); n != nil {
+		return n.Steps()
 	}
 	return nil
 }

@@ -81,7 +81,7 @@ func TestOpenPorts(t *testing.T) {
 		p := &process{config: c, logs: &logging{Logger: slog.New(slog.NewTextHandler(&log, nil))}, stderr: &terminal,
 			registry: prometheus.NewRegistry(), slot: newSlot(1), addrs: &addresses{http: tc.http, raft: tc.raft}}
 		if tc.keys != nil {
-			p.slot.setBackend(&protectedBackend{keys: tc.keys})
+			p.slot.setBackend(protectedBackend(tc.keys))
 			p.slot.setPlaceholder(&placeholder{reason: "a test"})
 		}
 		if err := p.setUpProtection(tc.http, tc.raft); err != nil {

@@ -8,6 +8,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/internal/base/backoff"
 	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/base/logflow"
@@ -91,7 +92,7 @@ func (p *process) runReader(addr string) error {
 	if p.reliesOnLedgerKeys && !p.reader.LastAccess().Protected() {
 		return unprotectedHTTPError(p.config)
 	}
-	p.slot.setBackend(p.reader)
+	p.slot.setBackend(httpapi.ArchiveBackend(p.reader))
 	at := p.reader.Published()
 	p.logs.Info("serving an archive", "url", p.apiURL(addr), "store", p.tier.store.Name(), "ledger", at.Identity.LedgerID,
 		"entries", at.Checkpoint.Size, "root", at.Checkpoint.Root, "version", version())

@@ -40,7 +40,7 @@ func (p *process) addRecoveryKey(ctx context.Context, nodeID uint64) {
 		change, err := t.Add(key, "", time.Now())
 		used := errors.Is(err, access.ErrExists)
 		if err == nil {
-			used, err = p.slot.backend().Exists(change.Key)
+			used, err = p.slot.hasKey(change.Key)
 		}
 		if used {
 			err = errKeyNotNeeded

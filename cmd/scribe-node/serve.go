@@ -208,7 +208,7 @@ func (p *process) run(life *lifecycle.Process) error {
 	}
 	p.announceMembership()
 	p.warnOfWeakSync()
-	p.slot.setBackend(p.newBackend())
+	p.serveNode()
 	p.logs.recordSettings(p.config) // include the settings resolved during startup
 	p.logs.Info("serving", "url", p.apiURL(p.addrs.http.Addr().String()), "node_id", p.config.Node.ID,
 		"data_dir", p.config.Node.DataDir, "raft_addr", p.addrs.advertiseRaft, "version", version())
@@ -228,11 +228,6 @@ func (p *process) run(life *lifecycle.Process) error {
 		p.announceMembership()
 		failedOver = stop.Reason != lifecycle.Rebuild
 	}
-}
-
-// newBackend returns the HTTP backend for the open node.
-func (p *process) newBackend() nodeBackend {
-	return nodeBackend{wiring.NewBackend(p.node.Node), p.required, p.witnesses, p.finder, p.node.rejoin}
 }
 
 // failoverWait is how long a survivor waits for a leader after a failover. After that it serves
@@ -275,14 +270,14 @@ func (p *process) superviseNode(first, failedOver bool) error {
 				keyed = p.awaitLedgerKeys()
 				continue
 			}
-			p.slot.setBackend(p.newBackend())
+			p.serveNode()
 			if failedOver {
 				p.logs.Info("failed over: serving again")
 			} else {
 				p.logs.Info("rebuilt: serving again")
 			}
 		case <-leaderless:
-			p.slot.setBackend(p.newBackend())
+			p.serveNode()
 		case <-keyed:
 			keyed = nil
 			p.printBanner()

@@ -29,7 +29,8 @@ func (env *environment) withArchive(ctx context.Context, store objstore.Store, k
 		return err
 	}
 	defer a.Close()
-	server := httpserver.ServePipes(httpapi.New(httpapi.Options{Backend: httpapi.Always(a)}).Server())
+	api := httpapi.New(httpapi.Options{Backend: httpapi.Always(httpapi.ArchiveBackend(a))})
+	server := httpserver.ServePipes(api.Server())
 	defer server.Stop(0)
 	c, err := client.New([]string{"http://archive"}, client.Options{Name: store.Name(), Rounds: 1, Archive: true,
 		HTTPClient: &http.Client{Transport: server}, Hint: env.newHintPrinter()})

@@ -113,7 +113,7 @@ func (s *Snapshot) Send(ctx context.Context, w io.Writer, entries uint64, have [
 	return s.SendFor(ctx, w, func() error { return nil }, client.BackupRequest{Entries: entries, Objects: have})
 }
 
-// SendFor implements httpapi.WholeSnapshot.
+// SendFor implements httpapi.Snapshot.
 func (s *Snapshot) SendFor(ctx context.Context, w io.Writer, flush func() error, r client.BackupRequest) error {
 	info, state, have := s.info, *s.state, slices.Sorted(slices.Values(r.Objects))
 	info.HasKeys = r.SubjectKeys && keybackup.HasSubjects(s.state)

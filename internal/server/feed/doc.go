@@ -20,7 +20,7 @@
 //     first seq on. They may also cover other entries.
 //   - A watcher uses constant memory however far it lags, and never blocks others.
 //   - The apply loop does no work for each watcher: the hub polls the ledger's size every few
-//     milliseconds, and sleeps while a [Notifier] has nothing new.
+//     milliseconds, and sleeps while [Ledger.Resized] reports nothing new.
 //
 // The hub runs one goroutine while it has watchers. Closing the last watcher waits for it to exit.
 //

@@ -12,7 +12,7 @@ const (
 	// pollInterval is the time between polls of the ledger. Entries appended in between are
 	// delivered together.
 	pollInterval = 5 * time.Millisecond
-	// idlePollInterval is how often a hub that waits for a Notifier checks whether the ledger has
+	// idlePollInterval is how often a hub that waits for Resized checks whether the ledger has
 	// been replaced.
 	idlePollInterval = 500 * time.Millisecond
 	// maxRead is the maximum number of keys read in one poll. Larger jumps come from a snapshot,
@@ -24,11 +24,7 @@ const (
 type Ledger interface {
 	NextSeq() uint64
 	Entries(o ledger.EntriesOptions) (ledger.Iterator, error)
-}
-
-// A Notifier is a Ledger that a Hub need not poll while it is idle. *ledger.Ledger implements it.
-type Notifier interface {
-	// Resized returns a channel that is closed when NextSeq next changes.
+	// Resized returns a channel that is closed when NextSeq next changes, or nil if the hub must poll.
 	Resized() <-chan struct{}
 }
 
@@ -46,7 +42,7 @@ type Hub struct {
 }
 
 // NewHub returns a hub for the ledger that current returns. It takes a function because a node
-// reopens its ledger after a rebuild.
+// reopens its ledger after a rebuild. In the meantime, current returns nil.
 func NewHub(current func() Ledger) *Hub {
 	return &Hub{ledger: current, byPrefix: make(map[string][]*Watcher), lengths: make(map[int]int)}
 }
@@ -71,7 +67,10 @@ func (h *Hub) Watch(prefix string, from uint64, others ...string) *Watcher {
 }
 
 func (h *Hub) startPolling() {
-	h.next = h.ledger().NextSeq()
+	h.next = 0
+	if l := h.ledger(); l != nil {
+		h.next = l.NextSeq()
+	}
 	quit := make(chan struct{})
 	var running sync.WaitGroup
 	running.Go(func() {
@@ -90,15 +89,14 @@ func (h *Hub) startPolling() {
 	h.stop = func() { close(quit); running.Wait() }
 }
 
-// awaitEntries blocks while the ledger has no new entries, if the ledger is a Notifier.
+// awaitEntries blocks while the ledger has no new entries, unless the ledger must be polled.
 func (h *Hub) awaitEntries(quit <-chan struct{}) {
 	l := h.ledger()
-	notifier, ok := l.(Notifier)
-	if !ok || l.NextSeq() > h.next {
+	if l == nil || l.NextSeq() > h.next {
 		return
 	}
-	resized := notifier.Resized()
-	if l.NextSeq() > h.next { // it grew before the channel existed
+	resized := l.Resized()
+	if resized == nil || l.NextSeq() > h.next { // it may have grown before the channel existed
 		return
 	}
 	select {
@@ -129,6 +127,9 @@ func (h *Hub) removeWatcher(w *Watcher) (last bool) {
 // watchers. A read error therefore reaches a watcher, which can report the error to its client.
 func (h *Hub) pollLedger() {
 	l := h.ledger()
+	if l == nil {
+		return
+	}
 	size := l.NextSeq()
 	if size > h.next && size-h.next <= maxRead {
 		if it, err := l.Entries(ledger.EntriesOptions{From: h.next, KeysOnly: true}); err == nil {

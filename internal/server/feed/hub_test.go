@@ -25,6 +25,8 @@ func (k *fakeLedger) NextSeq() uint64 {
 	return uint64(len(k.all))
 }
 
+func (*fakeLedger) Resized() <-chan struct{} { return nil }
+
 func (k *fakeLedger) Entries(o ledger.EntriesOptions) (ledger.Iterator, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -75,7 +77,7 @@ func TestOnlyMatchingWatchersAreWoken(t *testing.T) {
 	})
 }
 
-// notifyingLedger is a fakeLedger that implements Notifier and counts the hub's waits.
+// notifyingLedger is a fakeLedger that need not be polled, and counts the hub's waits.
 type notifyingLedger struct {
 	fakeLedger
 	resized chan struct{}

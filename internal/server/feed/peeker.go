@@ -9,10 +9,9 @@ import (
 
 // A BatchSource is a Source that overlaps the lookups of several keys, like ledger.Ledger.
 type BatchSource interface {
+	Source
 	PeekMany(keys [][]byte, size uint64, isLate func() bool) ([]*ledger.Entry, error)
 }
-
-var _ BatchSource = (*ledger.Ledger)(nil)
 
 // The first batch is the smaller one, because a response may end after a few large values.
 const (
@@ -20,10 +19,10 @@ const (
 	maxPeekBatch   = 256
 )
 
-// A Peeker calls PeekLive for a list of keys in order. With a BatchSource, it looks ahead.
+// A Peeker is like PeekLive for a list of keys in order, but looks ahead.
 type Peeker struct {
 	ctx      context.Context
-	source   Source
+	source   BatchSource
 	keys     [][]byte // not yet returned
 	size     uint64
 	deadline time.Time
@@ -33,7 +32,7 @@ type Peeker struct {
 
 // NewPeeker returns a Peeker of keys among the first size entries. After timeout, or once ctx is done,
 // it only returns the keys that it has already looked up, but always the first one.
-func NewPeeker(ctx context.Context, l Source, keys [][]byte, size uint64, timeout time.Duration) *Peeker {
+func NewPeeker(ctx context.Context, l BatchSource, keys [][]byte, size uint64, timeout time.Duration) *Peeker {
 	return &Peeker{ctx: ctx, source: l, keys: keys, size: size, deadline: time.Now().Add(timeout)}
 }
 
@@ -52,11 +51,7 @@ func (p *Peeker) Next() (e *ledger.Entry, err error) {
 	}
 	p.keys, p.isBegun = keys[1:], true
 	if len(p.ahead) == 0 {
-		batches, ok := p.source.(BatchSource)
-		if !ok {
-			return PeekLive(p.source, keys[0], p.size)
-		}
-		p.ahead, err = batches.PeekMany(keys[:min(len(keys), limit)], p.size, p.isLate)
+		p.ahead, err = p.source.PeekMany(keys[:min(len(keys), limit)], p.size, p.isLate)
 		if p.source.NextSeq() < p.size { // as in PeekLive
 			return nil, ledger.ErrRebuilding
 		}

@@ -164,7 +164,7 @@ func (r *expiryRun) prepare(ctx context.Context) error {
 
 // expireTenant adds the cursor's tenant to the page, and advances the cursor within that tenant.
 func (r *expiryRun) expireTenant(ctx context.Context, cursor *expiryCursor) (isDone bool, _ error) {
-	table, err := r.Ledger.Access()
+	table, err := r.AccessKeys.Access()
 	if err != nil {
 		return false, err
 	}

@@ -15,7 +15,7 @@ import (
 // reportLateness looks for values that are past their date by the calendar, but are not due yet. It
 // records in Retention.Visited whether there are any, so that the node's status needs no search.
 func (r *expiryRun) reportLateness(ctx context.Context, out *tenantExpiry) error {
-	table, err := r.Ledger.Access()
+	table, err := r.AccessKeys.Access()
 	if err != nil {
 		return err
 	}

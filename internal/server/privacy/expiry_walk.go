@@ -169,7 +169,7 @@ func (w *expiryWalk) isDue(key erasure.KeyID) bool {
 // isStillDue reports whether the period remains due. An admin can lengthen or remove the retention
 // during the walk, which then expires nothing more.
 func (w *expiryWalk) isStillDue() (bool, error) {
-	table, err := w.Ledger.Access()
+	table, err := w.AccessKeys.Access()
 	if err != nil {
 		return false, err
 	}

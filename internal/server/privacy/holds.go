@@ -30,7 +30,7 @@ func (s *Service) checkHeldValues(ctx context.Context, target *Target) error {
 	if !state.HasStatuses() {
 		return nil
 	}
-	table := s.LastAccess()
+	table := s.AccessKeys.LastAccess()
 	owner, namesakes, err := s.listNamesakes(ctx, table, target)
 	if owner != "" {
 		return nil

@@ -66,7 +66,7 @@ func (s *Service) ListRetentions() ([]SavedRetention, error) {
 	if s.callerTenant() != "" || isArchive {
 		return nil, nil
 	}
-	table, err := s.Ledger.Access()
+	table, err := s.AccessKeys.Access()
 	if err != nil || !table.HasTenants() {
 		return nil, err
 	}

@@ -82,7 +82,7 @@ type searchPass struct {
 func (s *Search) runPass(p searchPass) error {
 	var indexedFrom uint64
 	if s.SubjectIndex != nil {
-		from, err := s.SubjectIndex().SubjectsIndexedFrom()
+		from, err := s.SubjectIndex.SubjectsIndexedFrom()
 		if err != nil {
 			return err
 		}
@@ -142,7 +142,7 @@ func (s *Service) visitValues(ctx context.Context, id erasure.SubjectID, visit f
 	if s.SubjectIndex == nil {
 		return true, nil
 	}
-	seqs, isPartial, err := s.SubjectIndex().FindSubjectSeqs(ctx, id, ledger.SubjectSeqsOptions{})
+	seqs, isPartial, err := s.SubjectIndex.FindSubjectSeqs(ctx, id, ledger.SubjectSeqsOptions{})
 	for isDone := false; len(seqs) > 0 && !isDone && err == nil; seqs = seqs[1:] {
 		it, openErr := s.Ledger.Entries(ledger.EntriesOptions{From: seqs[0], End: seqs[0] + 1, KeysOnly: true})
 		if openErr != nil {

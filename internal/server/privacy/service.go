@@ -19,7 +19,20 @@ type Ledger interface {
 	Erasure() *erasure.State
 	SubjectStatus(erasure.SubjectID) (erasure.Status, error)
 	Indexes() *index.Table
+}
+
+// AccessKeys reads the ledger's access keys.
+type AccessKeys interface {
+	// Access returns the current access keys, or an error if this node cannot know them.
 	Access() (*access.Table, error)
+	// LastAccess returns the last access keys that this node knew.
+	LastAccess() *access.Table
+}
+
+// A SubjectIndex finds the entries of a subject. *ledger.Ledger implements it.
+type SubjectIndex interface {
+	SubjectsIndexedFrom() (uint64, error)
+	FindSubjectSeqs(context.Context, erasure.SubjectID, ledger.SubjectSeqsOptions) (seqs []uint64, hasSkipped bool, err error)
 }
 
 // A Caller is the authorized request.
@@ -51,20 +64,20 @@ type Turn interface {
 
 // Host is what a Service needs from its server.
 type Host struct {
-	Ledger Ledger
+	Ledger     Ledger
+	AccessKeys AccessKeys
 	// Keys is nil without a key store. The operations on one subject require it.
 	Keys *subject.Keys
 	// CheckWritable returns an error unless this server has Keys, and can change them now.
 	CheckWritable func() error
-	// SubjectIndex returns the ledger that finds a subject's entries. It is nil on an archive reader.
-	SubjectIndex func() *ledger.Ledger
+	// SubjectIndex is nil on an archive reader.
+	SubjectIndex SubjectIndex
 	// WriterHistory is shared by all requests to the server.
 	WriterHistory *WriterHistory
 	// DescribeError returns a text for the caller, which omits the key store's location.
 	DescribeError func(error) string
 
 	Schedule                 func() retention.Schedule
-	LastAccess               func() *access.Table
 	FindFirstSeqAfterRestore func() (uint64, error)
 	Thresholds               *threshold.Set
 }

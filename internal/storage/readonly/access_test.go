@@ -49,7 +49,7 @@ func TestArchiveAccessKeys(t *testing.T) {
 			r.Header.Set("Authorization", secrets[name])
 		}
 		response := httptest.NewRecorder()
-		httpapi.New(httpapi.Options{Backend: httpapi.Always(a)}).ServeHTTP(response, r)
+		httpapi.New(httpapi.Options{Backend: httpapi.Always(httpapi.ArchiveBackend(a))}).ServeHTTP(response, r)
 		if response.Code != want {
 			t.Errorf("%s with %q: %d %s", target, name, response.Code, response.Body)
 		}

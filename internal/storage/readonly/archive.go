@@ -50,7 +50,7 @@ type Options struct {
 
 const defaultInterval = 30 * time.Second
 
-// An Archive serves a ledger's latest publication. It implements httpapi.Backend and is safe for
+// An Archive serves a ledger's latest publication. It implements httpapi.Archive and is safe for
 // concurrent use.
 type Archive struct {
 	*archiveState

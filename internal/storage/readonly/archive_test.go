@@ -52,7 +52,7 @@ func TestReadsMatchLedger(t *testing.T) {
 	if a.NextSeq() != size || a.Published().Checkpoint != p.Checkpoint {
 		t.Fatalf("%d entries are served, %d published", a.NextSeq(), size)
 	}
-	scan := func(r httpapi.Reader, o ledger.ScanOptions) string {
+	scan := func(r httpapi.EntryReader, o ledger.ScanOptions) string {
 		it, err := r.Scan(o)
 		testkit.NoError(t, err)
 		return walk(t, it)
@@ -479,7 +479,7 @@ func TestHTTP(t *testing.T) {
 	w.Fill(50)
 	w.Put("a/b", []byte("hello"))
 	p := w.Publish()
-	api := httpapi.New(httpapi.Options{Backend: httpapi.Always(open(t, store))})
+	api := httpapi.New(httpapi.Options{Backend: httpapi.Always(httpapi.ArchiveBackend(open(t, store)))})
 	ask := func(method, target string) (*http.Response, string) {
 		r := httptest.NewRecorder()
 		var body *strings.Reader = strings.NewReader("{}")

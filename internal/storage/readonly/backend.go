@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/condition"
@@ -56,8 +55,8 @@ func readCurrent[T any](a *Archive, do func(*publication) (T, error)) (T, error)
 	}
 }
 
-// WithGate implements capability.Gateable.
-func (a *Archive) WithGate(gate quota.Gate) any {
+// WithGate is like Ledger.WithGate.
+func (a *Archive) WithGate(gate quota.Gate) *Archive {
 	return &Archive{archiveState: a.archiveState, gate: gate}
 }
 
@@ -128,6 +127,9 @@ func openIterator(a *Archive, begin func(*publication) (ledger.Iterator, error))
 
 // NextSeq returns the published size.
 func (a *Archive) NextSeq() uint64 { return a.current.Load().ledger.NextSeq() }
+
+// Resized returns nil, so that a watch polls for a newer publication.
+func (a *Archive) Resized() <-chan struct{} { return nil }
 
 // Get is like Ledger.Get, as of the publication.
 func (a *Archive) Get(key []byte, sel ledger.Selector) (*ledger.Entry, error) {
@@ -258,14 +260,22 @@ func (a *Archive) Consistency(from, to uint64) (fromRoot, toRoot merkle.Hash, pr
 	return fromRoot, toRoot, proof, err
 }
 
+// ConsistencyProof is Ledger.ConsistencyProof.
+func (a *Archive) ConsistencyProof(from, to uint64) ([]merkle.Hash, error) {
+	return readCurrent(a, func(e *publication) ([]merkle.Hash, error) { return e.ledger.ConsistencyProof(from, to) })
+}
+
 // Manifest returns the published manifest.
 func (a *Archive) Manifest() ledger.ManifestInfo { return a.current.Load().ledger.Manifest() }
 
-// Archived marks a backend that knows only the published part of its ledger.
-func (a *Archive) Archived() {}
-
 // Barrier returns immediately, because reads are as of the current publication.
 func (a *Archive) Barrier(context.Context) error { return nil }
+
+// BarrierAt returns immediately, like Barrier.
+func (a *Archive) BarrierAt(context.Context, int64) error { return nil }
+
+// CheckStaleReads returns nil, because every read of an archive can be stale.
+func (a *Archive) CheckStaleReads() error { return nil }
 
 // Undecided returns nil, because all published entries are committed.
 func (a *Archive) Undecided(start, end []byte) error { return nil }
@@ -290,6 +300,9 @@ func (a *Archive) Status() nodeapi.Status {
 	return s
 }
 
+// Generation returns 0, because a reader takes no part in a failover.
+func (a *Archive) Generation() uint64 { return 0 }
+
 // SigningStatus is empty, because a reader does not sign.
 func (a *Archive) SigningStatus() nodeapi.SigningStatus { return nodeapi.SigningStatus{} }
 
@@ -311,54 +324,6 @@ func (a *Archive) TierStatus() nodeapi.TierStatus {
 	}
 	return s
 }
-
-// Tier is not supported by a reader.
-func (a *Archive) Tier(context.Context, bool) (nodeapi.TierResult, error) {
-	return nodeapi.TierResult{}, readOnlyError(noMembers)
-}
-
-// Scrub is not supported by a reader.
-func (a *Archive) Scrub(context.Context) (nodeapi.ScrubResult, error) {
-	return nodeapi.ScrubResult{}, readOnlyError(noMembers)
-}
-
-// Write is not supported by a reader.
-func (a *Archive) Write(context.Context, *ledger.Command) (ledger.Receipt, error) {
-	return ledger.Receipt{}, readOnlyError(noWrites)
-}
-
-// Seal is not supported by a reader.
-func (a *Archive) Seal(context.Context) (nodeapi.SealResult, error) {
-	return nodeapi.SealResult{}, readOnlyError(noWrites)
-}
-
-// Compact is not supported by a reader.
-func (a *Archive) Compact(context.Context, bool) (nodeapi.CompactResult, error) {
-	return nodeapi.CompactResult{}, readOnlyError(noWrites)
-}
-
-// Join is not supported by a reader.
-func (a *Archive) Join(context.Context, nodeapi.JoinRequest) (nodeapi.JoinResult, error) {
-	return nodeapi.JoinResult{}, readOnlyError(noMembers)
-}
-
-// Leave is not supported by a reader.
-func (a *Archive) Leave(context.Context, uint64) error { return readOnlyError(noMembers) }
-
-// ForceLeave fails like Leave.
-func (a *Archive) ForceLeave(context.Context, uint64) error { return readOnlyError(noMembers) }
-
-// Promote is not supported by a reader.
-func (a *Archive) Promote(context.Context, uint64) error { return readOnlyError(noMembers) }
-
-// Demote is not supported by a reader.
-func (a *Archive) Demote(context.Context, uint64) error { return readOnlyError(noMembers) }
-
-// ConfirmUpgrade is not supported by a reader.
-func (a *Archive) ConfirmUpgrade(context.Context) error { return readOnlyError(noMembers) }
-
-// Transfer is not supported by a reader.
-func (a *Archive) Transfer(context.Context, uint64) error { return readOnlyError(noMembers) }
 
 // Access returns the published access keys. A revocation takes effect with the next refresh. Access
 // returns a *nodeapi.Unavailable if that refresh is overdue by more than Options.OfflineGrace.
@@ -387,36 +352,3 @@ func (a *Archive) ReservedPrefix() string { return a.current.Load().ledger.Acces
 
 // AwaitLeader returns immediately.
 func (a *Archive) AwaitLeader(context.Context) {}
-
-// WriteAll is not supported by a reader.
-func (a *Archive) WriteAll(_ context.Context, cmds []*ledger.Command) []ledger.Result {
-	return slices.Repeat([]ledger.Result{{Err: readOnlyError(noWrites)}}, len(cmds))
-}
-
-// ChangeKeys is not supported by a reader.
-func (a *Archive) ChangeKeys(context.Context, string, func(*access.Table) (access.Change, error)) error {
-	return readOnlyError(noWrites)
-}
-
-// ReplaceKey is not supported by a reader.
-func (a *Archive) ReplaceKey(context.Context, string, nodeapi.KeyReplacement) (nodeapi.ReplacedKey, error) {
-	return nodeapi.ReplacedKey{}, readOnlyError(noWrites)
-}
-
-// Record is not supported by a reader.
-func (a *Archive) Record(context.Context, string, string, []byte) error {
-	return readOnlyError(noWrites)
-}
-
-// AddIndex is not supported by a reader.
-func (a *Archive) AddIndex(context.Context, string, index.Definition) error {
-	return readOnlyError(noWrites)
-}
-
-// RebuildIndex is not supported by a reader.
-func (a *Archive) RebuildIndex(context.Context, string, index.Definition) error {
-	return readOnlyError(noWrites)
-}
-
-// DropIndex is not supported by a reader.
-func (a *Archive) DropIndex(context.Context, string, string) error { return readOnlyError(noWrites) }

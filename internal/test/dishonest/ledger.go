@@ -163,7 +163,7 @@ func (l *ledger) backUp() {
 	l.must(err)
 	archive, err := readonly.Open(l.t.Context(), l.backup, readonly.Options{Interval: -1})
 	l.must(err)
-	server := httpserver.ServePipes(httpapi.New(httpapi.Options{Backend: httpapi.Always(archive)}).Server())
+	server := httpserver.ServePipes(httpapi.New(httpapi.Options{Backend: httpapi.Always(httpapi.ArchiveBackend(archive))}).Server())
 	l.older, l.olderSize = server, archive.NextSeq()
 	l.stopOlder = func() {
 		server.Stop(0)

@@ -139,9 +139,8 @@ var layers = []map[string]string{
 		"internal/cluster/writeplan":  "access command erasure index ledger merkle nodeapi subject tlog wire",
 		"internal/security/signer": `clock command condition cosig identity ledger merkle metricset nodeapi
 			plaintext raft sign subject timeline tlog vfs wire`,
-		"internal/server/capability": "access ledger quota retention sign subject",
-		"internal/server/feed":       "access index ledger",
-		"ledger/prove":               "erasure index ledger merkle sign sstable stateproof system threshold tlog",
+		"internal/server/feed": "access index ledger",
+		"ledger/prove":         "erasure index ledger merkle sign sstable stateproof system threshold tlog",
 		"tier": `archive condition humanize keyindex ledger manifest merkle metricset nodeapi
 			objstore ownership quota raft segfile sstable threshold tlog vfs wire`,
 	},
@@ -159,7 +158,7 @@ var layers = []map[string]string{
 		"internal/server/privacy": "access erasure feed humanize index ledger retention subject threshold tlog",
 	},
 	{
-		"httpapi": `access admission capability checklist clock command condition cosig diag erasure evidence failover feed httpserver jsonenc jsonfilter listwire logflow
+		"httpapi": `access admission checklist clock command condition cosig diag erasure evidence failover feed httpserver jsonenc jsonfilter listwire logflow
 			identity index integer ledger manifest merkle metricset nodeapi objstore percent position privacy prove quota readlog request retention runbook sign stateproof subject system threshold timeline tlog trust vfs`,
 		"internal/admin/audit": `access archive command erasure identity index manifest merkle objstore
 			plaintext segfile sign sstable stateproof system tlog trust userfile vfs wire`,
@@ -189,7 +188,7 @@ var layers = []map[string]string{
 			identity manifest raft runbook vfs`,
 		"internal/cluster/lifecycle": `archive backup config datadir discovery failover identity keybackup node objstore ownership recovery
 			tier vfs wal`,
-		"internal/server/wiring": `backup capability config datadir diag diskspace failover feed httpapi identity ledger masterkey membership node
+		"internal/server/wiring": `backup config datadir diag diskspace failover feed httpapi identity ledger masterkey membership node
 			objstore prove quota regions segfile sign signer subject tier tlog trust vfs wal`,
 	},
 	{
@@ -204,7 +203,7 @@ var layers = []map[string]string{
 			wiring witness xlsx`,
 		"cmd/scribe-cluster": "certs client config diag identity signer vfs",
 		"cmd/scribe-demo":    "client diag",
-		"cmd/scribe-node": `access archive awskms backoff backup bootstrap capability certs client clock
+		"cmd/scribe-node": `access archive awskms backoff backup bootstrap certs client clock
 			condition config console datadir diag dial discovery diskspace doctor erasure failover feed httpapi httpserver humanize identity index ledger
 			lifecycle logflow masterkey merkle node nodeapi objopen objstore prove quota raft readlog readonly recovery
 			plaintext reload sign signer socket subject tier tracing transport vfs wiring witness`,

@@ -57,7 +57,7 @@ func clockMutations() []Mutation {
 			Tests: []string{"./internal/cluster/clock"}, SkipSim: "it does not check warnings"},
 		{Bug: 98, Name: "keys-by-own-clock", What: "a member with a slow clock accepts expired access keys",
 			Edits: []Edit{{File: "httpapi/request_query.go", In: "func (az *authorization) clusterTime(",
-				Old: "az.backend.Clock().Now()", New: "time.Now()"}},
+				Old: "az.backend.Status.Clock().Now()", New: "time.Now()"}},
 			Tests: []string{"./httpapi"}, SkipSim: noHTTP},
 		{Bug: 99, Name: "lock-by-own-clock", What: "an object lock is extended by the error of the node's clock",
 			Edits: []Edit{{File: "tier/objstore/s3store/date.go", In: "func (s *Store) lockedUntil(",

@@ -16,10 +16,9 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
-	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
+	"github.com/scribe-ledger/scribe/internal/server/wiring"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
-	"github.com/scribe-ledger/scribe/ledger/prove"
 )
 
 // Watchers and the operator's commands use the production client and HTTP API, so they need
@@ -141,32 +140,28 @@ func (r *response) WriteHeader(status int) {
 // A server is a machine's HTTP API, which outlives the incarnations of its node.
 type server struct {
 	api     *httpapi.API
-	backend *backend
+	node    *node.Node
+	backend *httpapi.Backend
 }
 
 // api returns the machine's API, serving its current node.
 func (p *process) api() *httpapi.API {
 	if p.server == nil {
 		s := new(server)
-		s.api = httpapi.New(httpapi.Options{Backend: func() httpapi.Backend { return s.backend }, Region: p.region, RequestTimeout: 3 * time.Second})
+		s.api = httpapi.New(httpapi.Options{Backend: func() *httpapi.Backend { return s.backend }, Region: p.region, RequestTimeout: 3 * time.Second})
 		p.server = s
 	}
-	if b := p.server.backend; b == nil || b.Node != p.Node {
-		p.server.backend = &backend{p.Ledger(), prove.New(p.Ledger()), p.Node, p.rejoin}
+	if p.server.node != p.Node {
+		n, b := &backend{p.Node}, wiring.NewBackend(p.Node)
+		b.Keys, b.Replica, b.Member.Writes, b.Member.Cluster, b.Member.Rejoiner = n, n, n, n, p.rejoin
+		p.server.node, p.server.backend = p.Node, b
 	}
 	return p.server.api
 }
 
 // A backend is a node as the API sees it. A call that a node's step unblocks returns only in the
 // caller's next slot.
-type backend struct {
-	httpapi.Reader
-	httpapi.Prover
-	*node.Node
-	rejoin *recovery.RejoinService
-}
-
-func (b *backend) Rejoiner() httpapi.Rejoiner { return b.rejoin }
+type backend struct{ *node.Node }
 
 func resume(ctx context.Context) { ctx.Value(turnKey{}).(func())() }
 
