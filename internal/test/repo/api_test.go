@@ -12,16 +12,16 @@ import (
 	"testing"
 )
 
-// TestPublicAPIIsNameable checks that every internal type that the exported API of a public package
-// reaches has an alias in a public package. Other modules could not name the type otherwise.
+// TestPublicAPIIsNameable checks that the exported API of a public package reaches no internal type,
+// which other modules could not name.
 func TestPublicAPIIsNameable(t *testing.T) {
 	w := walkAPI(loadPublicPackages(t))
-	if len(w.aliases) == 0 {
-		t.Error("found no aliases")
+	if len(w.reached) == 0 {
+		t.Error("found no types")
 	}
 	for name, from := range w.reached {
-		if isInternal(name.Pkg().Path()) && name.Exported() && w.aliases[name] == nil {
-			t.Errorf("%s exposes %s, which has no public alias", from, name.Type())
+		if isInternal(name.Pkg().Path()) && name.Exported() {
+			t.Errorf("%s exposes %s, which is internal", from, name.Type())
 		}
 	}
 }
@@ -32,23 +32,17 @@ func isInternal(importPath string) bool {
 
 // An apiWalker collects the types of this module that are reachable from exported declarations.
 type apiWalker struct {
-	reached map[*types.TypeName]string            // the value is a declaration that reaches the type
-	aliases map[*types.TypeName][]*types.TypeName // the public aliases of a type
+	reached map[*types.TypeName]string // the value is a declaration that reaches the type
 }
 
 // walkAPI walks the exported declarations of pkgs.
 func walkAPI(pkgs []*types.Package) *apiWalker {
-	w := &apiWalker{reached: make(map[*types.TypeName]string), aliases: make(map[*types.TypeName][]*types.TypeName)}
+	w := &apiWalker{reached: make(map[*types.TypeName]string)}
 	for _, pkg := range pkgs {
 		for _, name := range pkg.Scope().Names() {
 			obj := pkg.Scope().Lookup(name)
 			if !obj.Exported() {
 				continue
-			}
-			if alias, ok := obj.(*types.TypeName); ok && alias.IsAlias() {
-				if named, ok := types.Unalias(alias.Type()).(*types.Named); ok {
-					w.aliases[named.Obj()] = append(w.aliases[named.Obj()], alias)
-				}
 			}
 			w.walk(obj.Type(), pkg.Name()+"."+name)
 		}
@@ -121,14 +115,15 @@ func selectableFields(s *types.Struct) (fields []*types.Var) {
 	return fields
 }
 
-// loadPublicPackages imports the library packages outside internal/ from their export data.
+// publicPackages are the packages for applications. The others belong to the server, and may change.
+var publicPackages = []string{"client", "embedded", "embedded/embeddedtest", "merkle", "sign", "tlog", "witness"}
+
+// loadPublicPackages imports publicPackages from their export data.
 func loadPublicPackages(t *testing.T) []*types.Package {
 	t.Helper()
 	var paths []string
-	for _, f := range sourceFiles(t) {
-		if !isInternal(f.pkg) && !isUnder(f.pkg, []string{"cmd"}) && !slices.Contains(paths, module+f.pkg) {
-			paths = append(paths, module+f.pkg)
-		}
+	for _, pkg := range publicPackages {
+		paths = append(paths, module+pkg)
 	}
 	args := append([]string{"list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}}"}, paths...)
 	out, err := exec.Command("go", args...).Output()

@@ -188,11 +188,11 @@ var layers = []map[string]string{
 			identity manifest raft runbook vfs`,
 		"internal/cluster/lifecycle": `archive backup config datadir discovery failover identity keybackup node objstore ownership recovery
 			tier vfs wal`,
-		"internal/server/wiring": `backup config datadir diag diskspace failover feed httpapi identity ledger masterkey membership node
+		"internal/server/wiring": `backup config datadir diag diskspace failover httpapi identity ledger masterkey membership node
 			objstore prove quota regions segfile sign signer subject tier tlog trust vfs wal`,
 	},
 	{
-		"embedded": `backup checklist client condition config folder httpapi httpserver identity keybackup manifest masterkey node nodeapi objstore quota raft recovery
+		"embedded": `backup checklist client condition config folder httpapi httpserver identity keybackup manifest masterkey node nodeapi objstore raft recovery
 			sign signer tlog trust vfs wiring`,
 	},
 	{
@@ -204,9 +204,9 @@ var layers = []map[string]string{
 		"cmd/scribe-cluster": "certs client config diag identity signer vfs",
 		"cmd/scribe-demo":    "client diag",
 		"cmd/scribe-node": `access archive awskms backoff backup bootstrap certs client clock
-			condition config console datadir diag dial discovery diskspace doctor erasure failover feed httpapi httpserver humanize identity index ledger
-			lifecycle logflow masterkey merkle node nodeapi objopen objstore prove quota raft readlog readonly recovery
-			plaintext reload sign signer socket subject tier tracing transport vfs wiring witness`,
+			condition config console datadir diag dial discovery diskspace doctor failover httpapi httpserver humanize identity ledger
+			lifecycle logflow masterkey merkle node nodeapi objopen objstore quota raft readlog readonly recovery
+			plaintext reload sign signer socket tier tracing transport vfs wiring witness`,
 	},
 }
 
