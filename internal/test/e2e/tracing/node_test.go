@@ -16,7 +16,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
-func TestNodeLinksNoGRPC(t *testing.T) {
+func TestOnlyTheNodeLinksTheExporter(t *testing.T) {
 	modulesOf := func(program string) (paths string) {
 		info, err := buildinfo.ReadFile(filepath.Join(e2e.BinDir(), program))
 		testkit.NoError(t, err)
@@ -25,10 +25,10 @@ func TestNodeLinksNoGRPC(t *testing.T) {
 		}
 		return paths
 	}
-	if paths := modulesOf("scribe-node"); strings.Contains(paths, "grpc") || !strings.Contains(paths, "opentelemetry") {
+	if paths := modulesOf("scribe-node"); !strings.Contains(paths, "otlptracehttp") {
 		t.Errorf("scribe-node links:\n%s", paths)
 	}
-	if paths := modulesOf("scribe"); strings.Contains(paths, "opentelemetry") {
+	if paths := modulesOf("scribe"); strings.Contains(paths, "opentelemetry") || strings.Contains(paths, "grpc") {
 		t.Errorf("scribe links:\n%s", paths)
 	}
 }
