@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"reflect"
 	"strings"
 
@@ -25,30 +26,31 @@ func decodeStrict(data []byte, to any) error {
 	if len(data) > MaxProofPageBytes {
 		return fmt.Errorf("document has %d bytes, want at most %d", len(data), MaxProofPageBytes)
 	}
-	return decodeDocument(data, to, maxItems)
+	open := func() io.Reader { return bytes.NewBuffer(data) } // The library reads a Buffer in place.
+	return decodeDocument(open, len(data), to, maxItems)
 }
 
 // decodeExact is like decodeStrict for a document that people may also read with other parsers. It
 // rejects null, and leaves the limit on its size to the caller.
 func decodeExact(document string, to any) error {
-	data := []byte(document)
-	if err := decodeDocument(data, to, maxItems); err != nil {
+	open := func() io.Reader { return strings.NewReader(document) } // A file can be too large to copy.
+	if err := decodeDocument(open, len(document), to, maxItems); err != nil {
 		return err
 	}
-	if bytes.Contains(data, []byte("null")) && surveyTokens(data).hasNull {
+	if strings.Contains(document, "null") && surveyTokens(open()).hasNull {
 		return errors.New("unexpected null")
 	}
 	return nil
 }
 
 // decodeDocument fills the fields of to that precede an error, so that a caller can see the format of
-// a document that it cannot read.
-func decodeDocument(data []byte, to any, itemLimit int) error {
+// a document that it cannot read. Each call of open reads the size bytes of the document from the start.
+func decodeDocument(open func() io.Reader, size int, to any, itemLimit int) error {
 	// Each element takes at least two bytes, so most documents need no second pass.
-	if len(data) > 2*itemLimit && surveyTokens(data).items > itemLimit {
+	if size > 2*itemLimit && surveyTokens(open()).items > itemLimit {
 		return fmt.Errorf("document has more than %d array elements", itemLimit)
 	}
-	return describeJSONError(json.Unmarshal(data, to, json.RejectUnknownMembers(true)))
+	return describeJSONError(json.UnmarshalRead(open(), to, json.RejectUnknownMembers(true)))
 }
 
 // A wirePath is a list of hashes. Such lists are most of a proof, and the library would allocate each
@@ -93,10 +95,10 @@ type tokenSurvey struct {
 	hasNull bool
 }
 
-// surveyTokens reads data without storing it. A hook of the decoder would double the cost of every document.
-func surveyTokens(data []byte) (s tokenSurvey) {
+// surveyTokens reads in without storing it. A hook of the decoder would double the cost of every document.
+func surveyTokens(in io.Reader) (s tokenSurvey) {
 	// Finding duplicate names would take memory, and decoding rejects them anyway.
-	d := jsontext.NewDecoder(bytes.NewBuffer(data), jsontext.AllowDuplicateNames(true))
+	d := jsontext.NewDecoder(in, jsontext.AllowDuplicateNames(true))
 	for {
 		parent, _ := d.StackIndex(d.StackDepth())
 		token, err := d.ReadToken()

@@ -3,6 +3,7 @@ package verify
 import (
 	"encoding/json"
 	"errors"
+	"io"
 	"reflect"
 	"strings"
 	"testing"
@@ -63,11 +64,12 @@ func TestOversizedDocumentsAreRejected(t *testing.T) {
 }
 
 func TestArrayElementsAreLimitedPerDocument(t *testing.T) {
-	fourElements := []byte(`{"segments":[{"leaves":[]}],"consistency":["[,]"],"tail":{"records":["",""]}}`)
-	if err := decodeDocument(fourElements, new(wireLatest), 4); err != nil {
+	const fourElements = `{"segments":[{"leaves":[]}],"consistency":["[,]"],"tail":{"records":["",""]}}`
+	open := func() io.Reader { return strings.NewReader(fourElements) }
+	if err := decodeDocument(open, len(fourElements), new(wireLatest), 4); err != nil {
 		t.Errorf("at the limit: %v", err)
 	}
-	if err := decodeDocument(fourElements, new(wireLatest), 3); err == nil || !strings.Contains(err.Error(), "array elements") {
+	if err := decodeDocument(open, len(fourElements), new(wireLatest), 3); err == nil || !strings.Contains(err.Error(), "array elements") {
 		t.Errorf("above the limit: got %v", err)
 	}
 }

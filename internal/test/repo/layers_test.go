@@ -387,7 +387,7 @@ func TestPureCores(t *testing.T) {
 // clock. The layer table limits the imports from this module.
 func TestVerifiersArePure(t *testing.T) {
 	allowed := strings.Fields(`bytes cmp crypto/sha256 encoding/base64 encoding/binary encoding/hex encoding/json errors fmt
-		maps math/big reflect regexp slices sort strconv strings time unicode/utf8 golang.org/x/mod/sumdb/note
+		io maps math/big reflect regexp slices sort strconv strings time unicode/utf8 golang.org/x/mod/sumdb/note
 		github.com/go-json-experiment/json github.com/go-json-experiment/json/jsontext`)
 	impure := regexp.MustCompile(`\b(time\.(Now|Since|Until|After|Sleep|Tick|New|Lo)|fmt\.(Print|Scan))\w*`)
 	for _, f := range sourceFiles(t) {
