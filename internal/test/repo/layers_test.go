@@ -132,7 +132,7 @@ var layers = []map[string]string{
 	{
 		"internal/cluster/catchup": `ledger manifest merkle metricset nodeapi quota raft vfs
 			wire`,
-		"internal/cluster/datadir":    "archive bootstrap checklist command identity index ledger merkle nodeapi raft sign vfs wal",
+		"internal/cluster/datadir":    "archive bootstrap checklist command identity ledger merkle nodeapi raft sign vfs wal",
 		"internal/cluster/discovery":  "bootstrap config dial metricset nodeapi raft transport vfs wire",
 		"internal/cluster/failover":   "access condition dial humanize identity ledger merkle metricset nodeapi objstore raft vfs",
 		"internal/cluster/membership": "humanize identity nodeapi raft wire",
@@ -146,7 +146,7 @@ var layers = []map[string]string{
 	},
 	{
 		"internal/admin/history":    "access client command erasure sign system",
-		"internal/cluster/keystore": "command condition erasure identity keybackup ledger membership nodeapi objstore ownership raft stepwise subject vfs",
+		"internal/cluster/keystore": "condition erasure keybackup ledger membership nodeapi objstore ownership raft stepwise subject vfs",
 		"internal/cluster/regions":  "humanize membership nodeapi raft transport wire",
 	},
 	{
@@ -219,6 +219,7 @@ var testKits = []string{
 	"internal/storage/s3test",
 	"internal/storage/storetest",
 	"internal/test/nodetest",
+	"internal/test/olddata",
 	"internal/test/testkit",
 }
 

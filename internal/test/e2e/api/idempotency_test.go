@@ -18,7 +18,7 @@ func TestIdempotencyKeyOutlastsClusterEvents(t *testing.T) {
 		"SCRIBE_STORAGE_KEEP_LOG_BYTES=1MiB", "SCRIBE_TIER_BACKEND=dir", "SCRIBE_TIER_DIR=" + t.TempDir()}})
 	first := c.Leader()
 	absent, other := c.Except(first)[0], c.Except(first)[1]
-	first.Put("k", "v", "Idempotency-Key", "k") // waits for the feature level, which needs every member
+	first.Put("k", "v", "Idempotency-Key", "k")
 	absent.Stop()
 	p := first.Pay(manifest.IdempotencyWindowSize)
 	p.Retry("other writes", first.Process, other.Process)

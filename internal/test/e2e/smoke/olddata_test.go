@@ -194,7 +194,7 @@ func (old *oldLedger) checkEntries(node *e2e.Process, count int) {
 func wantResponse[T any](old *oldLedger, response *e2e.Response, file string) {
 	old.t.Helper()
 	var got, want T
-	response.Decode(&got)
+	testkit.NoError(old.t, json.Unmarshal(response.Body, &got))
 	testkit.NoError(old.t, json.Unmarshal(old.read(file), &want))
 	if reflect.ValueOf(want).IsZero() || !reflect.DeepEqual(got, want) {
 		old.t.Errorf("%s: got %+v, want %+v", response.What, got, want)
