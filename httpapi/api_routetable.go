@@ -162,7 +162,7 @@ func (h proofHandler) routes() []routeSpec {
 			params: paramNames(freshParams)},
 		// The handler also requires ReadStored. The ledger itself records the principal.
 		{pattern: "POST /v1/audits", class: classVerify, handler: on(proofHandler.recordAudit),
-			needs: anyOf(access.InspectAll), audit: notAudited, member: true},
+			needs: anyOf(access.InspectAll), audit: notAudited},
 
 		{pattern: "GET /checkpoint", class: classCheckpoint, handler: on(proofHandler.getCheckpoint),
 			needs: anyOf(access.Inspect), homeName: "checkpoint",

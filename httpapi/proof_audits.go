@@ -49,6 +49,10 @@ func (h proofHandler) recordAudit(c *call) error {
 	if !c.auth.canReadValues() {
 		return forbidden("only an access key that can read all stored values can confirm a checkpoint; use the role confirmer")
 	}
+	member, err := h.backend.RequireMember() // not declared by the route, so that the 403 comes first
+	if err != nil {
+		return err
+	}
 	c.body.unread = false
 	r, key, err := readAuditRequest(c)
 	if err != nil {
@@ -68,7 +72,7 @@ func (h proofHandler) recordAudit(c *call) error {
 	} else if err != nil || root != confirmed.Root || confirmed.Origin != state.Origin {
 		return badRequest("the checkpoint is not one of this ledger under its current origin")
 	}
-	if err := h.backend.Member.Signer.RecordAudit(c.req.deadlineContext(), sign.Audit{Auditor: key.String(), Principal: c.auth.principalName(), Note: r.Checkpoint}); err != nil {
+	if err := member.Signer.RecordAudit(c.req.deadlineContext(), sign.Audit{Auditor: key.String(), Principal: c.auth.principalName(), Note: r.Checkpoint}); err != nil {
 		return err
 	}
 	c.resp.send(http.StatusNoContent, nil)

@@ -195,7 +195,8 @@ func (b *singleKeyBackend) Barrier(context.Context) error {
 }
 
 func (b *singleKeyBackend) parts() *httpapi.Backend {
-	return &httpapi.Backend{Status: new(placeholder), Keys: new(fixedKeys), View: httpapi.View{Reads: b}, Replica: b}
+	return &httpapi.Backend{Status: new(placeholder), Keys: new(fixedKeys), View: httpapi.View{Reads: b}, Replica: b,
+		Member: new(httpapi.Member)}
 }
 
 func (b *singleKeyBackend) Peek(key []byte, _ ledger.Selector) (*ledger.Entry, error) {

@@ -107,13 +107,8 @@ func marksOf(cluster string, s node.Stores) (marks []string) {
 // Close releases the segment files.
 func (s *Snapshot) Close() { s.held.Release() }
 
-// Send writes the snapshot to w. It omits the data that the backup already has: the given number of
-// entries, and the objects named in have.
-func (s *Snapshot) Send(ctx context.Context, w io.Writer, entries uint64, have []string) error {
-	return s.SendFor(ctx, w, func() error { return nil }, client.BackupRequest{Entries: entries, Objects: have})
-}
-
-// SendFor implements httpapi.Snapshot.
+// SendFor writes the snapshot to w, without the data that the backup of r already has. It implements
+// httpapi.Snapshot.
 func (s *Snapshot) SendFor(ctx context.Context, w io.Writer, flush func() error, r client.BackupRequest) error {
 	info, state, have := s.info, *s.state, slices.Sorted(slices.Values(r.Objects))
 	info.HasKeys = r.SubjectKeys && keybackup.HasSubjects(s.state)
