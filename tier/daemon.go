@@ -99,7 +99,7 @@ func (t *Daemon) newJobs() {
 // newObjectUploader returns the writer of segments' objects. Uploads and refills share it, so that one
 // rate limit covers both.
 func (t *Daemon) newObjectUploader() *objstore.Uploader {
-	opts := objstore.UploaderOptions{Retry: t.retry, CheckOther: t.uploads.checkOther}
+	opts := objstore.UploaderOptions{Retry: t.retry, CheckOther: t.uploads.checkOther, AllowOtherNames: true}
 	if limit := t.opts.UploadBytesPerSecond; limit > 0 && !t.host.Manual {
 		burst := max(objstore.LimiterBytes, int(min(limit/8, 8<<20)))
 		opts.Sent = rate.NewLimiter(rate.Limit(limit), burst)

@@ -39,6 +39,9 @@ type UploaderOptions struct {
 	// the content is this segment by recomputing the root. If it is nil, such an upload fails with
 	// ErrChanged.
 	CheckOther func(ctx context.Context, o SealedObject, want SegmentMetadata) error
+	// AllowOtherNames lets an upload use an alternate name when the first name holds a wrong object
+	// that cannot be replaced. Otherwise such an upload fails.
+	AllowOtherNames bool
 }
 
 // Uploader uploads segments and verifies them by reading them back. It is safe for concurrent use
@@ -75,7 +78,7 @@ func (u *Uploader) Upload(ctx context.Context, f SegmentFile) (o SealedObject, m
 		if err == nil {
 			return o, made, nil
 		}
-		if !errors.Is(err, errNotReplaced) || n == MaxSegmentNames-1 {
+		if !errors.Is(err, errNotReplaced) || n == MaxSegmentNames-1 || !u.opts.AllowOtherNames {
 			return SealedObject{}, made, fmt.Errorf("upload %s: %w", name, err)
 		}
 	}

@@ -65,7 +65,7 @@ func TestUploadReplacesCorrupt(t *testing.T) {
 }
 
 // TestUploadUsesAlternateName checks that if a corrupt object is locked, the segment consistently
-// gets the same alternate name.
+// gets the same alternate name, provided that the options allow it.
 func TestUploadUsesAlternateName(t *testing.T) {
 	data, f := segmentOf(1, 100<<10)
 	store := objstore.NewMem(objstore.MemOptions{Retention: time.Hour})
@@ -74,6 +74,10 @@ func TestUploadUsesAlternateName(t *testing.T) {
 		t.Fatal(err)
 	}
 	store.Tamper(objstore.SegmentName(10, 19, f.Root), corruptions["flipped"])
+	if _, _, err := up.Upload(t.Context(), f); !isCorruptObject(err, objstore.SegmentName(10, 19, f.Root)) || !errors.Is(err, objstore.ErrLocked) {
+		t.Fatal(err)
+	}
+	up = objstore.NewUploader(store, objstore.UploaderOptions{Retry: instantRetry(3), AllowOtherNames: true})
 	for _, n := range []int{1, 1, 2} {
 		o, _, err := up.Upload(t.Context(), f)
 		if err == nil && n == 2 {
