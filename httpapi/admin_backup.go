@@ -32,6 +32,10 @@ func (h adminHandler) sendBackup(c *call) error {
 	if len(body) > 0 && (bytes.Count(body, []byte(",")) > maxBackupObjects || json.Unmarshal(body, &has) != nil) {
 		return badRequest(`the request body must be empty or describe the existing backup, as in {"entries":40,"segments":["<object>"]}`)
 	}
+	if has.SubjectKeys && !has.Confirms {
+		// The programs that do not confirm a backup would not remove erased keys from it either.
+		return badRequest(`"subject_keys" requires "confirms"; upgrade scribe`)
+	}
 	if err := c.read.awaitConsistency(&query{}); err != nil {
 		return err
 	}

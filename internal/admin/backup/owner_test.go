@@ -3,10 +3,8 @@ package backup
 import (
 	"context"
 	"errors"
-	"slices"
 	"testing"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
@@ -52,17 +50,6 @@ func TestWhoMayBackUp(t *testing.T) {
 				t.Errorf("with and after a takeover: %v", err)
 			}
 		})
-	}
-}
-
-// The digests are those that release 0.4.0 has recorded in backup locations.
-func TestMarkOfRelease(t *testing.T) {
-	stores := node.Stores{Shared: "s3://keys", Boot: "k:1:2"}
-	if got := marksOf("a", stores); !slices.Equal(got, []string{"1294a403e7c5903d1665cb37", "935e1fc50d04446615dbcacb"}) {
-		t.Errorf("the owner's marks are %q", got)
-	}
-	if stores.IsReader = true; marksOf("a", stores) != nil {
-		t.Error("a copy has the owner's mark")
 	}
 }
 

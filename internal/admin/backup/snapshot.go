@@ -5,8 +5,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"io"
@@ -28,16 +26,15 @@ import (
 // Snapshot is a consistent view of a ledger for a node to send. It pins its segment files until
 // Close, even if they are compacted.
 type Snapshot struct {
-	ledger       *ledger.Ledger
-	held         *ledger.Held
-	state        *manifest.State
-	checkpoint   string
-	keys         *subject.Keys // nil if the node has no key store
-	info         sourceInfo
-	recordBackup func() // Node.RecordBackup
+	ledger     *ledger.Ledger
+	held       *ledger.Held
+	state      *manifest.State
+	checkpoint string
+	keys       *subject.Keys // nil if the node has no key store
+	info       sourceInfo
 }
 
-// sourceInfo is the content of a snapshot's first file. Earlier versions send only the identity.
+// sourceInfo is the content of a snapshot's first file.
 type sourceInfo struct {
 	archive.Identity
 	Cluster string `json:"cluster,omitempty"`
@@ -48,7 +45,6 @@ type sourceInfo struct {
 	NotOwner  string    `json:"not_owner,omitempty"`
 	IsReader  bool      `json:"may_be_copy,omitempty"`
 	KeptUntil time.Time `json:"kept_until,omitzero"`
-	Marks     []string  `json:"marks,omitempty"` // see marksOf
 	// Replaced lists the clusters that Cluster has succeeded by failovers.
 	Replaced []string `json:"replaced,omitempty"`
 	HasKeys  bool     `json:"has_keys,omitempty"` // the snapshot has the subject keys
@@ -62,11 +58,10 @@ func Open(ctx context.Context, n *node.Node) (*Snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Snapshot{ledger: n.Ledger(), held: held, state: held.State(), keys: n.Subjects(),
-		recordBackup: n.RecordBackup}
+	s := &Snapshot{ledger: n.Ledger(), held: held, state: held.State(), keys: n.Subjects()}
 	s.info = sourceInfo{Identity: archive.Identity{LedgerID: s.state.ClusterID, Origin: s.ledger.Origin()}, Cluster: n.ClusterID(),
 		Archive: absoluteName(stores.Archive), KeyStore: absoluteName(stores.KeyStore), NotOwner: stores.NotOwner,
-		IsReader: stores.IsReader, KeptUntil: stores.KeptUntil, Marks: marksOf(n.ClusterID(), stores), Replaced: n.ReplacedClusters()}
+		IsReader: stores.IsReader, KeptUntil: stores.KeptUntil, Replaced: n.ReplacedClusters()}
 	if err := s.preparePublication(ctx, n); err != nil {
 		s.Close()
 		return nil, err
@@ -88,20 +83,6 @@ func (s *Snapshot) preparePublication(ctx context.Context, n *node.Node) (err er
 	}
 	s.state, err = tier.WithLevel(s.state)
 	return err
-}
-
-// marksOf returns digests that identify a cluster. The scribe backup of release 0.4.0 removes erased
-// keys only if it has recorded one of them, or none. That release's nodes gave it those of the boot and
-// of the shared store. The second no longer needs a store, so a later reboot changes nothing.
-func marksOf(cluster string, s node.Stores) (marks []string) {
-	if s.IsReader {
-		return nil
-	}
-	for _, text := range []string{"boot\n" + cluster + "\n" + s.Boot, "store\n" + cmp.Or(s.Shared, cluster) + "\n"} {
-		sum := sha256.Sum256([]byte(text))
-		marks = append(marks, hex.EncodeToString(sum[:12]))
-	}
-	return marks
 }
 
 // Close releases the segment files.
@@ -146,11 +127,7 @@ func (s *Snapshot) SendFor(ctx context.Context, w io.Writer, flush func() error,
 	if err := s.sendSegments(ctx, out, have); err != nil {
 		return err
 	}
-	// Earlier clients do not confirm a backup, so a whole snapshot is the best evidence of one.
-	if err = cmp.Or(out.Close(), flush()); err == nil && !r.Confirms && !out.hasSentError && s.state.TreeSize > 0 {
-		s.recordBackup()
-	}
-	return err
+	return cmp.Or(out.Close(), flush())
 }
 
 // sendHashes sends the tiles of one level, starting at index from, as one file.
@@ -207,13 +184,11 @@ func objectName(g *manifest.Segment) string {
 // sender writes the files of a snapshot.
 type sender struct {
 	*tar.Writer
-	hasSentError bool // the snapshot has the file "error"
 }
 
 func newSender(w io.Writer) *sender { return &sender{Writer: tar.NewWriter(w)} }
 
 func (s *sender) beginFile(name string, size uint64) error {
-	s.hasSentError = s.hasSentError || name == errorFile
 	return s.WriteHeader(&tar.Header{Name: name, Size: int64(size), Mode: 0o600})
 }
 

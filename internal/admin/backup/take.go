@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"slices"
 	"time"
 
@@ -120,10 +119,9 @@ func Take(ctx context.Context, store objstore.Store, opts Options) (*Result, err
 	return &t.result, incomplete
 }
 
-// confirm reports the completed backup to the ledger. Earlier versions lack the route.
+// confirm reports the completed backup to the ledger.
 func (t *backupRun) confirm(ctx context.Context) {
-	err := t.Client.ConfirmBackup(ctx)
-	if rejected, ok := errors.AsType[*client.Error](err); err != nil && (!ok || rejected.Status != http.StatusNotFound) {
+	if err := t.Client.ConfirmBackup(ctx); err != nil {
 		t.Warn("the backup is complete, but the ledger could not record its time: " + err.Error())
 	}
 }

@@ -15,7 +15,6 @@ type LocationOptions struct {
 	ClusterName string
 	FormerName  string   // see identity.Start
 	Host        string   // see identity.Location
-	Boot        string   // the directory in this run of the kernel; only the scribe backup of release 0.4.0 needs it
 	Seeds       []string // the configured seeds and DNS names
 	// InstanceAt returns the instance of the member that responds at a raft address, or 0. Open
 	// calls it only for a directory that has moved. By default no member responds.

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -77,8 +76,6 @@ func (n *Node) captureState(ctx context.Context) (*ledger.Held, error) {
 // Stores names a node's stores, so that a backup is not written into one of them.
 type Stores struct {
 	Archive, KeyStore string // empty if the node has none
-	Shared            string // the key store if it is outside the data directory, or else such an archive
-	Boot              string // see datadir.LocationOptions
 	// NotOwner is the reason why this cluster is not known to be their owner, or "". IsReader
 	// indicates that one of them has another owner, which may be a copy of this cluster.
 	NotOwner string
@@ -89,15 +86,11 @@ type Stores struct {
 
 // DescribeStores returns the node's stores. It waits while their owner is undecided.
 func (n *Node) DescribeStores(ctx context.Context) (s Stores) {
-	s.Boot = n.opts.Location.Boot
 	if t := n.opts.Tier; t != nil && !t.Backup {
 		s.Archive = t.Store.Name()
 	}
 	if k := n.opts.KeyStore; k != nil {
 		s.KeyStore = k.Objects.Name()
-	}
-	if k := cmp.Or(n.owners.keys, n.owners.archive); k != nil {
-		s.Shared = k.StoreName()
 	}
 	for _, k := range n.owners.all {
 		_ = ownership.Await(ctx, func(ctx context.Context) error { // State has the newest result

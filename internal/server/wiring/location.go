@@ -1,7 +1,6 @@
 package wiring
 
 import (
-	"bytes"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -14,7 +13,6 @@ import (
 func Locate(dir string) datadir.LocationOptions {
 	host, _ := os.Hostname() // if it is unknown, the inode remains
 	path, _ := filepath.Abs(dir)
-	device, inode, _ := fileID(dir)
-	boot, _ := os.ReadFile("/proc/sys/kernel/random/boot_id") // only Linux has it
-	return datadir.LocationOptions{Host: fmt.Sprintf("%s:%s:%d", host, path, inode), Boot: fmt.Sprintf("%s:%d:%d", bytes.TrimSpace(boot), device, inode)}
+	_, inode, _ := fileID(dir)
+	return datadir.LocationOptions{Host: fmt.Sprintf("%s:%s:%d", host, path, inode)}
 }

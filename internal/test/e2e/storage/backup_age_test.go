@@ -27,7 +27,7 @@ func TestBackupTimeIsSharedAndKept(t *testing.T) {
 	c.Leader().Put("k", "v")
 	server, absent := c.Except(c.Leader())[0], c.Except(c.Leader())[1]
 	absent.Kill()
-	server.Do("POST", "/v1/admin/backup", []byte(`{"confirms":true}`)).WantStatus(200)
+	server.Do("POST", "/v1/admin/backup", nil).WantStatus(200)
 	if _, err := server.Metric("scribe_backup_age_seconds"); err == nil || lastBackup(t, server) != "" {
 		t.Fatal("a snapshot that was never confirmed counts as a backup")
 	}
@@ -59,20 +59,11 @@ func TestBackupTimeIsSharedAndKept(t *testing.T) {
 	}
 }
 
-// Earlier clients do not confirm a backup.
-func TestOnlyWholeSnapshotCountsAsBackup(t *testing.T) {
+// A program that does not confirm its backups would never remove erased subject keys from them.
+func TestSubjectKeysNeedAConfirmingBackup(t *testing.T) {
 	t.Parallel()
-	keys := filepath.Join(t.TempDir(), "keys")
-	p := e2e.FormCluster(t, e2e.ClusterOptions{Nodes: 1, Env: []string{"SCRIBE_ERASURE_DIR=" + keys, e2e.NewMasterKeyFile(t).Env()}}).Nodes[0]
-	p.CLI(0, "put", "k", "v", "--subject", "ann")
-	if err := os.RemoveAll(filepath.Join(keys, "subjects")); err != nil {
-		t.Fatal(err)
-	}
-	p.Do("POST", "/v1/admin/backup", []byte(`{"subject_keys":true}`)).WantStatus(200)
-	if lastBackup(t, p) != "" {
-		t.Error("a snapshot that lacks a subject key counts")
-	}
-	if p.Do("POST", "/v1/admin/backup", nil).WantStatus(200); lastBackup(t, p) == "" {
-		t.Error("a whole snapshot does not count")
-	}
+	s := e2e.Start(t, e2e.Options{})
+	s.Put("k", "v")
+	s.Do("POST", "/v1/admin/backup", []byte(`{"subject_keys":true}`)).WantProblem(400, "bad_request")
+	s.Do("POST", "/v1/admin/backup", []byte(`{"subject_keys":true,"confirms":true}`)).WantStatus(200)
 }
