@@ -1125,8 +1125,8 @@ paths:
       operationId: backup
       summary: Seal, then send the data that is missing from a backup
       description: >-
-        With `subject_keys`, it fails if the key store lacks a needed key. Without `confirms`, the backup counts as completed once
-        it is sent. See docs/alerts.md#scribebackupoverdue.
+        With `subject_keys`, it fails if the key store lacks a needed key. A backup counts as completed
+        only after `/v1/admin/backup/complete`. See docs/alerts.md#scribebackupoverdue.
       requestBody:
         content:
           application/json: {schema: {$ref: '#/components/schemas/BackupRequest'}}
@@ -3352,7 +3352,7 @@ components:
         segments: {type: array, items: {type: string}}
         split_window: {type: boolean, description: Allows the idempotency window to be sent in parts}
         subject_keys: {type: boolean, description: Requests the subject keys}
-        confirms: {type: boolean, description: The backup counts only once the client reports its completion}
+        confirms: {type: boolean, description: The client will report the completion. It is required with subject_keys}
         key_digests: {type: string, format: byte, description: For each key store object that the backup has the first 8 bytes of the SHA-256 of its name}
     NewAccessKey:
       type: object

@@ -149,21 +149,13 @@ func (p *pass) appendClaim(claims []*command.Claim, s *step, first int) []*comma
 	return claims
 }
 
-// send appends ops atomically, with the claims if the cluster accepts them.
+// send appends ops and their claims atomically.
 func (p *pass) send(ctx context.Context, ops []client.BatchOp, claims []*command.Claim, idempotencyKey string) (client.BatchReceipt, error) {
-	switch op := &ops[0]; {
-	case p.retries.canClaim:
-		receipt, err := p.client.Reconcile(ctx, ops, manifest.EncodeKeyedWrites(claims), idempotencyKey)
-		for _, c := range claims {
-			p.retries.claimed[c.Key] = err == nil
-		}
-		return receipt, err
-	case len(ops) == 1 && op.Op == client.OpPut: // a value may be larger than a batch
-		receipt, err := p.client.Put(ctx, op.Key, op.Value, client.PutOptions{ContentType: op.ContentType, If: op.If, NoSubject: op.NoSubject,
-			IdempotencyKey: idempotencyKey})
-		return client.BatchReceipt{FirstSeq: receipt.Seq, Count: 1}, err
+	receipt, err := p.client.Reconcile(ctx, ops, manifest.EncodeKeyedWrites(claims), idempotencyKey)
+	for _, c := range claims {
+		p.retries.claimed[c.Key] = err == nil
 	}
-	return p.client.Batch(ctx, ops, idempotencyKey)
+	return receipt, err
 }
 
 func putIfAbsent(key string, c companion) client.BatchOp {

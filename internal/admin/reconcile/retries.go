@@ -32,7 +32,6 @@ type retryFinder struct {
 	claimed   map[string]bool                   // the keys that this run has claimed
 	listed    uint64                            // the ledger size up to which used is current
 	forgotten uint64                            // the ledger may have forgotten keys before this seq
-	canClaim  bool                              // the cluster accepts claims
 }
 
 // newRetryFinder passes the tail's retried writes to p. If t is only linked to the tail that is
@@ -74,14 +73,14 @@ func (f *retryFinder) listKeys(ctx context.Context) (hasNews bool, err error) {
 		return false, err
 	}
 	if list.From > f.listed {
-		f.forgotten, hasNews = max(f.forgotten, list.From), list.Claims
+		f.forgotten, hasNews = max(f.forgotten, list.From), true
 	}
 	for _, k := range writes {
 		if sent := sentKey(k.Key); f.wanted[sent] && !f.claimed[k.Key] {
 			f.used[sent], hasNews = append(f.used[sent], k), true
 		}
 	}
-	f.listed, f.canClaim = max(f.listed, list.Size), list.Claims
+	f.listed = max(f.listed, list.Size)
 	return hasNews, nil
 }
 
@@ -90,7 +89,6 @@ type keyList struct {
 	From       uint64  `json:"from"`
 	Size       uint64  `json:"tree_size"`
 	Writes     []byte  `json:"writes"`
-	Claims     bool    `json:"claims"`
 	RejectedAt []int64 `json:"rejected_at"`
 }
 
@@ -109,7 +107,7 @@ func (f *retryFinder) fetchKeys(ctx context.Context, query string) (list keyList
 // lookUpRetained looks up a window's idempotency keys, to find the uses that are too old to be
 // listed but that the ledger still retains. The ledger would reject a claim of such a key.
 func (f *retryFinder) lookUpRetained(ctx context.Context, window []*write) error {
-	if !f.canClaim || f.forgotten <= f.tail.Common {
+	if f.forgotten <= f.tail.Common {
 		return nil
 	}
 	uses := make([][]*manifest.KeyedWrite, len(window))
@@ -137,7 +135,7 @@ func (f *retryFinder) lookUpRetained(ctx context.Context, window []*write) error
 // rejected since. Their clients were told that they will never be applied.
 func (f *retryFinder) findDeclined(ctx context.Context, window []*write) error {
 	const keysPerRequest = 16
-	keyed := slices.DeleteFunc(slices.Clone(window), func(w *write) bool { return !f.canClaim || f.isLinked || !w.isPending() || w.request == nil })
+	keyed := slices.DeleteFunc(slices.Clone(window), func(w *write) bool { return f.isLinked || !w.isPending() || w.request == nil })
 	for group := range slices.Chunk(keyed, keysPerRequest) {
 		query := fmt.Sprint("from=", uint64(math.MaxInt64))
 		for _, w := range group {
@@ -185,7 +183,7 @@ func (f *retryFinder) scanTail(ctx context.Context) error {
 			if found[i] {
 				f.found[w.seq()] = true
 				f.planner.noteRetry(w, f.isLinked)
-			} else if w.request != nil && f.canClaim {
+			} else if w.request != nil {
 				f.planner.noteKeyed(w)
 			}
 		}
