@@ -11,7 +11,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/scribe-ledger/scribe/internal/base/evidence"
 	"github.com/scribe-ledger/scribe/internal/base/plaintext"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/security/trust"
@@ -32,11 +31,7 @@ const looksOpen = `<script type="application/json" id="looks">`
 
 var (
 	//go:embed evidence_page.html
-	evidencePage string // the newest template, which knows expiry, only erased uncovered documents and the total of whole values
-	//go:embed evidence_page_v11.html
-	defaultPage string // the last template that the verifiers of release 0.7.0 know; never changes
-	//go:embed evidence_page_v3.html
-	compatiblePage string // the last template that verifiers of feature level 5 know; never changes
+	evidencePage string // the template that HTML writes
 	//go:embed evidence_pages.txt
 	knownPages string // the SHA-256 of every released page, one per line
 )
@@ -68,8 +63,6 @@ type EvidenceFile struct {
 	extract   *stateproof.Extract // nil with HasNeighbors
 	recorded  []uint64            // as in verify.Attestation
 	auditNote string              // likewise
-
-	hasExpired bool // a proven status marks a value as expired
 }
 
 // An EvidenceTotal is the exact sum of a JSON field over the records of an evidence file.
@@ -206,35 +199,15 @@ func templateHash(head, tail string) string {
 func (f *EvidenceFile) JSON() []byte { return []byte(f.document) }
 
 // HTML returns the file as a self-contained page that verifies and shows the records. It fails if
-// the page would be too large for verifiers. If a value has expired, or Index.Coverage has
-// OnlyErased, older verifiers reject the page as too new, but accept the JSON form.
+// the page would be too large for verifiers. A verifier that is older than this package may
+// reject the page as too new, but accepts the JSON form.
 func (f *EvidenceFile) HTML() ([]byte, error) {
 	const escaped = `\u003c`
-	template := f.chooseTemplate()
-	if len(template)+len(f.document)+strings.Count(f.document, "<")*(len(escaped)-1) > maxEvidenceBytes {
+	if len(evidencePage)+len(f.document)+strings.Count(f.document, "<")*(len(escaped)-1) > maxEvidenceBytes {
 		return nil, fmt.Errorf("client: the page would have more than %d MiB; use the JSON form", maxEvidenceBytes>>20)
 	}
-	head, tail, _ := strings.Cut(template, documentOpen)
+	head, tail, _ := strings.Cut(evidencePage, documentOpen)
 	return []byte(head + documentOpen + strings.ReplaceAll(f.document, "<", escaped) + tail), nil
-}
-
-// chooseTemplate returns the oldest template that describes the file correctly, because a verifier
-// rejects any page that is newer than itself. docs/reference/format/evidence.md has the rule.
-func (f *EvidenceFile) chooseTemplate() string {
-	isOnlyErased := f.extract != nil && f.extract.OnlyErased
-	totalsWholeValues := slices.ContainsFunc(f.Totals, func(t EvidenceTotal) bool { return t.Path == evidence.WholeValue })
-	if f.hasExpired || isOnlyErased || totalsWholeValues {
-		return evidencePage
-	}
-	// compatiblePage lacks extracts, key chains, restores and the coverage of indexes.
-	note := verify.NamedCheckpoint(f.document)
-	if note == nil {
-		return defaultPage
-	}
-	if origin, _, _ := strings.Cut(*note, "\n"); trust.IsRestored(origin) || len(trust.ChainKeys(*note)) > 0 {
-		return defaultPage
-	}
-	return compatiblePage
 }
 
 // CheckPolicy checks the file's checkpoint against a policy.

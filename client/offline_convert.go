@@ -111,7 +111,6 @@ func attestationOf(a *verify.Attestation, claim EvidenceOptions) *attestation {
 		Totals: totalsOf(a), HasNeighbors: a.Extract == nil, extract: a.Extract, recorded: a.Recorded, auditNote: a.AuditNote}
 	for i, r := range a.Records {
 		f.Records[i] = EvidenceRecord(r)
-		f.hasExpired = f.hasExpired || r.Expired
 	}
 	signers, _ := signersOf(a.Note)
 	for _, signer := range signers {

@@ -1,12 +1,8 @@
 package client
 
 import (
-	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
-	"slices"
 	"strings"
 	"testing"
 
@@ -58,36 +54,5 @@ func TestNewerPageIsNotCalledAltered(t *testing.T) {
 	}
 	if _, err := documentOf([]byte(evidencePage + "altered")); !Refused(err) {
 		t.Errorf("an altered page: %v", err)
-	}
-}
-
-// TestPageForOlderVerifiers checks that only a document that needs a later template gets it.
-func TestPageForOlderVerifiers(t *testing.T) {
-	known := strings.Fields(knownPages)
-	for _, c := range []struct {
-		kind, name string
-		version    int
-	}{
-		{"evidence", "indented", 3},
-		{"evidence", "chain of one rotation", 11},
-		{"evidence", "file from after a restore, with the new key", 11},
-		{"index", "", 11},
-	} {
-		text, err := os.ReadFile("../sdk/testdata/" + c.kind + ".json")
-		var vectors []*vector
-		if err := cmp.Or(err, json.Unmarshal(text, &vectors)); err != nil {
-			t.Fatal(err)
-		}
-		v := vectors[slices.IndexFunc(vectors, func(v *vector) bool { return !v.Reject && strings.HasPrefix(v.Name, c.name) })]
-		f, err := checkAnyEvidence([]byte(v.Proof), v.Keys...)
-		if err != nil {
-			t.Fatal(err)
-		}
-		page, _ := f.HTML()
-		head, rest, _ := strings.Cut(string(page), documentOpen)
-		_, tail, _ := strings.Cut(rest, documentClose)
-		if got := slices.Index(known, templateHash(head, tail)) + 1; got != c.version {
-			t.Errorf("%s: %s: template %d, want %d", c.kind, v.Name, got, c.version)
-		}
 	}
 }

@@ -32,9 +32,6 @@ func KeptEntries(changes []string, pinned, seen string) (kept uint64, isDeclared
 // restoreSuffixes matches what restores have appended to a ledger's first origin.
 var restoreSuffixes = regexp.MustCompile(`(/[0-9a-f]{8})+$`)
 
-// IsRestored reports whether an origin has the form that a restore gives it.
-func IsRestored(origin string) bool { return restoreSuffixes.MatchString(origin) }
-
 // IsAcrossRestore reports whether a restore may separate a checkpoint from the verifier keys: none
 // of them is for its origin, but one is for another origin of the same ledger. Anyone can choose
 // such an origin, so this proves nothing.

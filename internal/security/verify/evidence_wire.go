@@ -251,12 +251,3 @@ func NamedKey(document string) (string, error) {
 	}
 	return *w.VerifierKey, nil
 }
-
-// NamedCheckpoint returns the signed note in the evidence of a key range without verifying it, or
-// nil for any other document, including version 2.
-func NamedCheckpoint(document string) *string {
-	if w, err := decodeEvidence(document); err == nil && !w.isExtract() {
-		return w.Checkpoint
-	}
-	return nil
-}

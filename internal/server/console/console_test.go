@@ -91,7 +91,6 @@ func TestRevalidation(t *testing.T) {
 
 // TestSize leaves a fifth of the first view's 200 KB for the responses of the API. A view loads
 // one of the modules that console.js imports on demand, and at most everything that this imports.
-// Of the templates of the evidence page, it loads only the one that a file needs.
 func TestSize(t *testing.T) {
 	const entry = "/ui/console.js"
 	static, onDemand := importsOf(entry)
@@ -107,18 +106,14 @@ func TestSize(t *testing.T) {
 				queue = append(append(queue, now...), later...)
 			}
 		}
-		total, largestTemplate := 0, 0
+		total := 0
 		for path, f := range files() {
 			// No view requests the licenses, which are a page of their own.
 			isAsset := !strings.HasSuffix(path, ".js") && path != "/ui/licenses.txt"
-			switch {
-			case isLoaded[path] && strings.Contains(string(f.plain), "<!doctype html>"):
-				largestTemplate = max(largestTemplate, len(f.gzipped))
-			case isLoaded[path] || isAsset:
+			if isLoaded[path] || isAsset {
 				total += len(f.gzipped)
 			}
 		}
-		total += largestTemplate
 		if total > 160_000 {
 			t.Errorf("the compressed files of %s have %d bytes", view, total)
 		}

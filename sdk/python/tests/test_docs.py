@@ -16,7 +16,7 @@ PROJECT = Path(__file__).parents[1]
 ROOT = PROJECT.parents[1]
 GUIDE = ROOT / "docs/guides/python.md"
 PIP = [sys.executable, "-m", "pip", "--quiet", "--disable-pip-version-check"]
-PAGE_FILES = ["evidence_page.html", "evidence_page_v11.html", "evidence_pages.txt"]
+PAGE_FILES = ["evidence_page.html", "evidence_pages.txt"]
 OFFLINE = ["--no-index", "--no-deps", "--no-build-isolation"]
 
 

@@ -14,7 +14,6 @@ import {
 } from "scribe-ledger";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import { embedDocument } from "../src/evidence/embed.js";
-import { EXPIRY_TEMPLATE } from "../src/evidence/expirytemplate.js";
 import { PAGE_TEMPLATE } from "../src/evidence/template.js";
 import { newAuditor } from "./auditor.js";
 import { launchOptions, skipsChromium } from "./chromium.js";
@@ -24,12 +23,7 @@ const MARKUP = `</script><img src="x.png" onerror="alert(1)"><svg onload="alert(
 const LONG = "line\n".repeat(50) + "the end";
 const BINARY = new Uint8Array([37, 80, 68, 70, 0, 255]);
 
-const PAGES = [
-  { name: "the default evidence page", template: PAGE_TEMPLATE },
-  { name: "the evidence page for expired values", template: EXPIRY_TEMPLATE },
-];
-
-describe.skipIf(skipsChromium).each(PAGES)("$name", ({ template }) => {
+describe.skipIf(skipsChromium)("the evidence page", () => {
   const ledger = new Ledger().withErasure();
   const path = join(ledger.dir, "evidence.html");
   const url = pathToFileURL(path).href;
@@ -76,7 +70,7 @@ describe.skipIf(skipsChromium).each(PAGES)("$name", ({ template }) => {
 
   /** Opens the page for a document, and returns the state of its verdict and its entries. */
   async function open(json: string, tab = page, save = (html: string): string | Buffer => html) {
-    writeFileSync(path, save(embedDocument(template, json)));
+    writeFileSync(path, save(embedDocument(PAGE_TEMPLATE, json)));
     await tab.goto(url);
     return tab.evaluate(async () => {
       const verdict = document.getElementById("verdict") as HTMLElement;
@@ -97,9 +91,7 @@ describe.skipIf(skipsChromium).each(PAGES)("$name", ({ template }) => {
   test("passes the vectors", async () => {
     const vectors = ["evidence", "index", "evidence_v2"]
       .flatMap((kind) => loadVectors(kind))
-      .filter(({ request }) => !request.page)
-      // The released page leaves this forgery to an audit: see docs/reference/format/extract.md.
-      .filter(({ name }) => name !== "two versions of a current document");
+      .filter(({ request }) => !request.page);
     // A fingerprint does not show the origin of its key.
     const inputs = vectors.map(({ name, proof, keys }) => ({
       proof,
@@ -127,7 +119,7 @@ describe.skipIf(skipsChromium).each(PAGES)("$name", ({ template }) => {
         }
         return results;
       },
-      { html: template, inputs },
+      { html: PAGE_TEMPLATE, inputs },
     );
     for (const [i, { name, want }] of vectors.entries()) {
       const { state, seqs, compared } = results[i];
@@ -414,7 +406,7 @@ describe.skipIf(skipsChromium).each(PAGES)("$name", ({ template }) => {
     await tab.close();
   });
 
-  describe.runIf(template === EXPIRY_TEMPLATE)("with expired values", () => {
+  describe("with expired values", () => {
     const documents = new Map(loadVectors("evidence_page").map(({ name, proof }) => [name, proof]));
     const documentOf = (name: string) => documents.get(name) as string;
     const labels = () => page.locator("td .deleted").allTextContents();

@@ -11,7 +11,7 @@ const DIST = join(ROOT, "../dist");
 const read = (...path) => readFileSync(join(ROOT, ...path));
 
 // esbuild loads all that a package exports together. This moves the checks of evidence files into
-// the chunk of src/verify/template.ts, and keeps the page's templates out of the SDK's chunk.
+// the chunk of src/verify/template.ts, and keeps the page's template out of the SDK's chunk.
 const splitTemplate = {
   name: "split-template",
   setup({ onResolve }) {

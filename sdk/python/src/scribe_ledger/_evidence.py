@@ -66,7 +66,7 @@ def check_evidence(
 
 def evidence_html(evidence: EvidenceFile) -> str:
     """Return the HTML form: one page that verifies and shows the evidence. Save it as UTF-8."""
-    template, document = _choose_template(evidence), evidence.json.strip()
+    template, document = _read_resource("evidence_page.html"), evidence.json.strip()
     size = len(template) + len(document.encode()) + document.count("<") * (len(_ESCAPE) - 1)
     if size > MAX_EVIDENCE_BYTES:
         raise ValueError("the page would be larger than 256 MiB; use the JSON form")
@@ -109,15 +109,6 @@ def accept_statement(
         other_rows=statement.other_rows if isinstance(statement, QueryStatement) else 0,
         totals=head.totals,
     )
-
-
-def _choose_template(evidence: EvidenceFile) -> str:
-    """Return the newest template only if a file needs it, because older verifiers reject it."""
-    has_expired = any(record.expired for record in evidence.records)
-    is_only_erased = isinstance(evidence.claim, IndexClaim) and evidence.claim.coverage.only_erased
-    if has_expired or is_only_erased or "$" in evidence.totals:
-        return _read_resource("evidence_page.html")
-    return _read_resource("evidence_page_v11.html")
 
 
 def _to_claim(statement: QueryStatement) -> IndexClaim:

@@ -1,19 +1,9 @@
 import { toBytes } from "../base/bytes.js";
 import { checkArgument } from "../errors.js";
 import { MAX_EVIDENCE_BYTES } from "../verify/document.js";
-import type { Evidence } from "./evidence.js";
 
 export const OPEN = '<script type="application/json" id="evidence">';
 const ESCAPE = "\\u003c";
-
-/**
- * Reports whether evidence needs the newest template, which older verifiers reject. The rule is in
- * docs/reference/format/evidence.md.
- */
-export function needsExpiryPage({ records = [], claim, totals = [] }: Partial<Evidence>): boolean {
-  const isOnlyErased = claim && "index" in claim && claim.coverage.onlyErased;
-  return !!isOnlyErased || totals.includes("$") || records.some(({ expired }) => expired);
-}
 
 /** Returns the page for a document. The console loads the template on demand. */
 export function embedDocument(template: string, json: string): string {

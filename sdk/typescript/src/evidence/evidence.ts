@@ -141,7 +141,6 @@ export function toRangeClaim(claim: Claim): EvidenceClaim {
 }
 
 export function toIndexClaim(answer: QueryAnswer, json: string): IndexClaim {
-  verifyOneVersionPerKey(answer);
   const { query, definition, completeBefore, coverage, limitedTo } = answer;
   const onlyErased = coverage.uncovered > 0 && isOnlyErasedRecorded(json);
   return {
@@ -151,15 +150,6 @@ export function toIndexClaim(answer: QueryAnswer, json: string): IndexClaim {
     completeBefore: formatTime(completeBefore),
     coverage: onlyErased ? { ...coverage, onlyErased } : coverage,
   };
-}
-
-/**
- * Rejects an extract that passes off a superseded version as a further result. This rule is not in
- * `verifyQueryFile`, because that is a part of the released evidence page, which must not change.
- */
-function verifyOneVersionPerKey({ query, rows }: QueryAnswer): void {
-  const keys = new Set(rows.map(({ record }) => record.key));
-  check(query.history || keys.size === rows.length, "the results have two versions of a document");
 }
 
 export function formatTime(time?: bigint): string | undefined {

@@ -1,15 +1,13 @@
-// Only this module imports the templates, so that a bundle that only checks files can omit them.
+// Only this module imports the template, so that a bundle that only checks files can omit it.
 
-import { embedDocument, needsExpiryPage } from "./embed.js";
+import { embedDocument } from "./embed.js";
 import type { Evidence } from "./evidence.js";
-import { EXPIRY_TEMPLATE } from "./expirytemplate.js";
 import { PAGE_TEMPLATE } from "./template.js";
 
 /**
- * Returns the HTML form: one page that verifies and shows the evidence without a network. If a value
- * has expired, the coverage has `onlyErased`, or a total is that of `$`, older verifiers accept only
- * the JSON form.
+ * Returns the HTML form: one page that verifies and shows the evidence without a network. A verifier
+ * that is older than this package may reject the page as too new, but accepts the JSON form.
  */
 export function evidenceHtml(evidence: Evidence): string {
-  return embedDocument(needsExpiryPage(evidence) ? EXPIRY_TEMPLATE : PAGE_TEMPLATE, evidence.json);
+  return embedDocument(PAGE_TEMPLATE, evidence.json);
 }

@@ -57,6 +57,12 @@ export async function verifyQueryFile(document: Fields): Promise<QueryAnswer> {
   const { x, leaves } = verifyExtract(document, head.checkpoint, "query");
   check(!x.start && !x.end && !x.reverse, "the file is only one page of a query");
   const answer = verifyQueryExtract(x, leaves, claim, document.string("definition"));
+  // Otherwise an extract could pass off a superseded version as a further result.
+  const keys = new Set(leaves.map(({ key }) => key));
+  check(
+    claim.history || keys.size === leaves.length,
+    "the results have two versions of a document",
+  );
   const content = await verifyContent(document, head.checkpoint, leaves, claim.values);
   const isWhole = covers(x.prefixes, rangeOfPrefix(answer.definition.prefix));
   const limitedTo = isWhole ? undefined : x.prefixes;

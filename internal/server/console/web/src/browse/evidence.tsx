@@ -1,10 +1,7 @@
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { type Evidence, ServerError } from "scribe-ledger";
 // eslint-disable-next-line no-restricted-imports -- evidenceHtml without its template; see below
-import {
-  embedDocument,
-  needsExpiryPage,
-} from "../../../../../../sdk/typescript/src/evidence/embed.js";
+import { embedDocument } from "../../../../../../sdk/typescript/src/evidence/embed.js";
 import { Button, Checkbox, Dialog, Field, Notice, useAction } from "../ui/index.js";
 import { Claim, Disclosure, describeKeys } from "../verify/claim.js";
 import { useLedger } from "../verify/ledger.js";
@@ -172,12 +169,9 @@ function useTotals(hasValues: boolean) {
 
 async function withPage(evidence: Evidence): Promise<Made> {
   // Importing evidenceHtml on demand would split the SDK into chunks that compress worse.
-  // It would also load both templates.
-  const template = needsExpiryPage(evidence)
-    ? (await import("../../../../../../sdk/typescript/src/evidence/expirytemplate.js"))
-        .EXPIRY_TEMPLATE
-    : (await import("../../../../../../sdk/typescript/src/evidence/template.js")).PAGE_TEMPLATE;
-  return { evidence, toHtml: () => embedDocument(template, evidence.json) };
+  const { PAGE_TEMPLATE } =
+    await import("../../../../../../sdk/typescript/src/evidence/template.js");
+  return { evidence, toHtml: () => embedDocument(PAGE_TEMPLATE, evidence.json) };
 }
 
 function SaveDialog(props: Made & { subject: string; onClose(): void }) {

@@ -97,7 +97,7 @@ export function lacksSigner(error: unknown): boolean {
 
 /**
  * Reports whether a proof of a list failed although single entries can be proven. An access key with
- * prefixes gets none from an archive or an older node, and an archive has none for its last segment.
+ * prefixes gets none from an archive, and an archive has none for its last segment.
  */
 export function lacksListProof(ledger: Ledger, error: unknown): boolean {
   return error instanceof UnprovableError ? !ledger.mayProveFeeds : codeOf(error) === "not_ready";
