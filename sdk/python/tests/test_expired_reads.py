@@ -102,8 +102,8 @@ def test_requests(
         assert count_requests(kind, COUNT // 2) <= 2 * before[kind], sent
         assert [t for t in sent if t.startswith((ROUTE, "/v1/kv/"))] == [ROUTE], kind
 
-    with monkeypatch.context() as older_node:
-        older_node.setattr(
+    with monkeypatch.context() as blocked_route:
+        blocked_route.setattr(
             "scribe_ledger._erasure_prover.ErasureProver._lacks_route", lambda _: True
         )
         count_requests("query keys", COUNT // 2)

@@ -69,14 +69,6 @@ def test_retention_at_creation(node: Node, admin: Client, proxy: Proxy, name: st
     with Client(node.url, access_key=admin.issue_access_key(name, tenant=name)) as own:
         assert own.tenant(name).retention == retention
 
-    def ignore_months(call: Call) -> Reply:
-        call.body = call.body.replace(b'"months": 6', b'"months": 0')
-        return call.forward()
-
-    proxy.handle = ignore_months
-    with pytest.raises(scribe.ProtocolError, match="has not set its retention"):
-        admin.create_tenant(f"{name}-2", months=6)
-
 
 def test_open_tenants_key(node: Node, admin: Client, name: str) -> None:
     with pytest.raises(TypeError, match="pass tenant="):

@@ -91,7 +91,7 @@ def respond(reply: Reply) -> Step:
     return lambda _: reply
 
 
-def reject_like_older_node(call: Call) -> Reply:
+def reject_without_age(call: Call) -> Reply:
     is_late = call.headers.get(RETENTION, "").endswith(";needs-age")
     return problem(400, "bad_request") if is_late else call.forward()
 
@@ -195,10 +195,10 @@ def test_resend_states_its_age(
 
 
 @each_write
-def test_late_resend_stops_at_an_older_node(
+def test_late_resend_stops_without_its_age(
     plain: Client, proxy: Proxy, clock: WallClock, prefix: str, write: Write
 ) -> None:
-    writes = script(proxy, clock.suspend_after(lose, DAY), reject_like_older_node)
+    writes = script(proxy, clock.suspend_after(lose, DAY), reject_without_age)
     with pytest.raises(OutcomeUnknownError, match="look at the ledger") as caught:
         write(plain, prefix)
 
@@ -252,12 +252,12 @@ def test_transfer_has_no_age(
     assert not any(AGE in call.headers for call in writes)
 
 
-@pytest.mark.parametrize("node_is_older", [False, True])
+@pytest.mark.parametrize("has_lost_age", [False, True])
 def test_writer_reports_each_forgotten_operation(
-    proxy: Proxy, node: Node, clock: WallClock, prefix: str, node_is_older: bool
+    proxy: Proxy, node: Node, clock: WallClock, prefix: str, has_lost_age: bool
 ) -> None:
     forgotten = {"status": 504, "code": "outcome_unknown", "detail": "late", "forgotten": True}
-    late = reject_like_older_node if node_is_older else respond(build_lines(forgotten, forgotten))
+    late = reject_without_age if has_lost_age else respond(build_lines(forgotten, forgotten))
     writes = script(proxy, clock.suspend_after(lose, 660), late)
     a, b, c = (prefix + name for name in "abc")
     with Client(proxy.url, verify=node.verifier_key, attempts=1) as client:

@@ -371,19 +371,15 @@ def test_new_client_proves_a_retry_but_not_another_payment(bank: Bank) -> None:
 
 
 @verifying
-@pytest.mark.parametrize("can_commit", [True, False])
-def test_record_without_commitment_is_repeated(bank: Bank, can_commit: bool) -> None:
+def test_record_without_commitment_is_repeated(bank: Bank) -> None:
     def strip(call: Call) -> Reply:
         del call.headers["X-Scribe-Commit"]
-        reply = call.forward()
-        if not can_commit:
-            reply.body = reply.body.replace(b"{", b'{"cannot_commit":true,', 1)
-        return reply
+        return call.forward()
 
     bank.top_up()
     bank.steps = [strip]
     receipt = bank.pay()
-    assert (receipt.committed, receipt.repeated) == (False, can_commit)
+    assert (receipt.committed, receipt.repeated) == (False, True)
 
 
 def test_commitment_vector() -> None:

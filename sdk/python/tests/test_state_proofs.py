@@ -273,17 +273,13 @@ def test_all_requests_of_a_stale_read_are_stale(proof: str, proxy: Proxy, node: 
         assert not all("consistency=stale" in call.target for call in proxy.calls)
 
 
-def test_older_node(client: Client, proxy: Proxy) -> None:
+def test_proxy_without_the_route(client: Client, proxy: Proxy) -> None:
     proxy.handle = lambda c: replace(c, target=re.sub("&view=.*", "", c.target)).forward()
-    with pytest.raises(scribe.UnprovableError, match="upgrade nodes before clients"):
+    with pytest.raises(scribe.UnprovableError, match="no route for the proof"):
         list(client.query("by-n", eq=0))
     proxy.handle = lambda _: problem(404, "no_route")
-    with pytest.raises(scribe.UnprovableError, match="upgrade nodes before clients"):
+    with pytest.raises(scribe.UnprovableError, match="no route for the proof"):
         client.get("h")
-    rejection = problem(400, "bad_request")
-    rejection.headers["X-Scribe-Ignored"], proxy.handle = "prove", lambda _: rejection
-    with pytest.raises(scribe.ServerError, match="upgrade nodes before clients"):
-        client.put("h", "")
 
 
 @pytest.mark.parametrize("name", ["get", "past", "encrypted", "many", "history", "range", "query"])

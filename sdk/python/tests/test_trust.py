@@ -37,7 +37,7 @@ def test_state_file_is_shared_with_scribe(scribe_node: Node, tmp_path: Path) -> 
     key.write_text(node.verifier_key + "\r\n", encoding="utf-16")
     with Client(node.url, verify=key, state_file=state) as client:
         client.put("a", "1", prove=True)
-        run_scribe(node, "audit", "--key", key, "--state", state)
+        run_scribe(node, "audit", "--verifier-key", key, "--state", state)
         audit = json.loads(state.read_bytes())["audit"]
         run_scribe(node, "signing", "rotate", "--overlap", "0s")
         receipt = client.put("a", "2", prove=True)

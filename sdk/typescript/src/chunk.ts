@@ -58,7 +58,7 @@ export class Chunk {
   /** The prefix of the idempotency keys of the operations. */
   private readonly name = randomKey();
   /**
-   * The keys of operations that may be rejected. Below level 7, rejections are not final, so
+   * The keys of operations that may be rejected. A failover can lose a rejection, so
    * such an operation must not see a later one on its key when the request is repeated.
    */
   private readonly guarded = new Set<ByteString>();

@@ -96,7 +96,6 @@ async function buildIndex(
     method: "POST" as const,
     path: "/v1/admin/indexes",
     headers: { "content-type": "application/json" },
-    // A server below feature level 6 rejects the member "clear".
     body: toBytes(JSON.stringify(clear.length > 0 ? { ...members, clear } : members)),
   };
   const body = await transport.send(request, { signal }, (exchange) => exchange.bytes());

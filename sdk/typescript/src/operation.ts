@@ -192,8 +192,7 @@ export function encodeOperation(op: Operation, idempotencyKey?: string): string 
 }
 
 export function conditionHeaders(op: Operation): Record<string, string> {
-  // An older node matches the plain tag.
-  if (op.isErased) return { "if-match": `"${op.ifSeq}", "${op.ifSeq}-erased"` };
+  if (op.isErased) return { "if-match": `"${op.ifSeq}-erased"` };
   if (op.ifSeq !== undefined) return { "if-match": `"${op.ifSeq}"` };
   if (op.ifUnchangedSince !== undefined)
     return { "x-scribe-if-unchanged-since": String(op.ifUnchangedSince) };

@@ -12,15 +12,8 @@ import {
   toVersion,
 } from "./entry.js";
 import { ErasedError, ProtocolError, hasCode, isNotFound } from "./errors.js";
-import {
-  type HistoryReader,
-  type ReverseHistory,
-  type Versions,
-  beginReverse,
-  readBackward,
-} from "./history.js";
+import { type HistoryReader, type ReverseHistory, type Versions, beginReverse } from "./history.js";
 import type { Exchange } from "./http/exchange.js";
-import { checkApplied } from "./http/problem.js";
 import { type Context, MAX_PROBLEM_BYTES, type Request, type Transport } from "./http/transport.js";
 import { type Query, isDotSegment, keyPath, selectorQuery, withQuery } from "./http/url.js";
 import { type Search, parseCoverage, searchQuery } from "./indexes.js";
@@ -206,17 +199,7 @@ export class PlainReader implements Reader {
     context: Context,
   ): AsyncGenerator<Listed> {
     const rest = await beginReverse(this, history, listing, context);
-    if (!rest) return;
-    try {
-      for await (const listed of this.listAscending(rest, listing, rest.context)) {
-        rest.from = listed.record.seq + 1n;
-        yield listed;
-      }
-    } catch (error) {
-      // An older node lists only newest first. Any other mistake is reported again.
-      if (!hasCode(error, "bad_request")) throw error;
-      yield* await readBackward(this, rest, listing);
-    }
+    if (rest) yield* this.listAscending(rest, listing, rest.context);
   }
 
   /** Lists the versions of a key from a seq on, oldest first. */
@@ -328,7 +311,6 @@ export class PlainReader implements Reader {
           headers: exchange.response.headers,
         }),
       );
-      for (const name of ["filter", "uncovered", "reverse"]) checkApplied(name, headers);
       const page = Fields.parse(body);
       onPage?.(headers);
       listing.unreadable?.addPage(headers);

@@ -31,7 +31,7 @@ export interface SubjectRecordsOptions extends SubjectSearchOptions {
 }
 
 interface Search extends SubjectRecordsOptions {
-  /** Lets the server omit the keys without a plaintext version. An older server lists them anyway. */
+  /** Lets the server omit the keys without a plaintext version. */
   plaintextKeys?: boolean;
 }
 

@@ -13,7 +13,7 @@ export interface Remains {
   incomplete?: string;
 }
 
-/** Returns the `remains` of a response, or undefined if the server is too old to report them. */
+/** Returns the `remains` of a response, or undefined if it has none. */
 export function parseRemains(response: Fields): Remains | undefined {
   if (!response.has("remains")) return undefined;
   const fields = response.object("remains");

@@ -78,7 +78,7 @@ export interface ErasureReceipt extends SubjectStatus {
   destroyAt?: string;
   /** Set if the erasure leaves, or may leave, readable values of the name. It is not proven. */
   left?: Namesakes;
-  /** What stays readable besides values. Only `erase` sets it, unless the server is too old. */
+  /** What stays readable besides values. Only `erase` sets it. */
   remains?: Remains;
   /** The seq of the entry that records the status. `time` is its time. */
   seq: bigint;
@@ -144,9 +144,7 @@ export class Subjects {
     checkOptions(options, ["signal", "held"]);
     const { held } = options;
     for await (const page of fetchPages(this.transport, SUBJECTS, { held }, options)) {
-      const subjects = page.objects("subjects").map(parseListedSubject);
-      // An older server ignores the parameter.
-      yield* held ? subjects.filter(({ hold }) => hold) : subjects;
+      yield* page.objects("subjects").map(parseListedSubject);
     }
   }
 
@@ -157,7 +155,6 @@ export class Subjects {
   async erase(subject: Subject, allPrefixes: boolean, context: Context): Promise<ErasureReceipt> {
     await this.prover?.trust.load(context);
     const known = this.prover?.known.size ?? 0n;
-    // An older server rejects the field, even if it is false.
     const extra = allPrefixes ? { all_prefixes: allPrefixes } : {};
     const fields = await this.post("erase", subject, context, extra);
     const { subjectId, destroyedThrough } = parseStatus(fields);

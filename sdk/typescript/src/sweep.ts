@@ -14,7 +14,7 @@ export interface Sweep {
   otherSubjects: string[];
   /** The number of examined puts without a subject, which remain readable. */
   unencrypted: number;
-  /** What stays readable besides values. An older server does not report it. */
+  /** What stays readable besides values. */
   remains?: Remains;
 }
 

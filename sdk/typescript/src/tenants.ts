@@ -28,7 +28,7 @@ export interface Tenant {
   createdBy?: string;
   /** The names of its access keys. */
   keys: string[];
-  /** Set by `createTenant` if the tenant was there already. An older server never sets it. */
+  /** Set by `createTenant` if the tenant was there already. */
   existed: boolean;
   /** A legal hold blocks erasures, expiry, and the destruction of keys by closing. */
   hold: boolean;
@@ -107,13 +107,7 @@ export async function createTenant(transport: Transport, name: string, options: 
     exist_ok: options.existOk || undefined,
     creation_id: randomKey(), // lets the server recognize a retry of this call
   });
-  const tenant = parseTenant(await change(transport, request, options));
-  if (months > 0 && tenant.retention?.months !== months) {
-    throw new ProtocolError(
-      "the tenant exists, but the node has not set its retention; upgrade the node, and have an admin set it",
-    );
-  }
-  return tenant;
+  return parseTenant(await change(transport, request, options));
 }
 
 export async function getTenant(transport: Transport, name: string, options: CallOptions) {

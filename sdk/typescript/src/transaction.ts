@@ -211,7 +211,7 @@ export class Transaction {
       context.position =
         snapshot.position ?? (await this.#plain.getMany([], { seq: size - 1n }, context)).position;
       if (!context.position) {
-        throw new ProtocolError("transactions need feature level 5; run scribe upgrade confirm");
+        throw new ProtocolError("the server reports no position for a transaction's reads");
       }
     }
     this.#size = size;

@@ -14,7 +14,7 @@ import {
 import type { UnreadableValues } from "./filter/unreadable.js";
 import type { Exchange } from "./http/exchange.js";
 import { isTemporary } from "./http/outcome.js";
-import { checkApplied, errorOfProblem } from "./http/problem.js";
+import { errorOfProblem } from "./http/problem.js";
 import { type Context, type Transport, retryDelay } from "./http/transport.js";
 import { type Query, withQuery } from "./http/url.js";
 import { type Erasure, type WatchOptions, seqAfter } from "./options.js";
@@ -83,10 +83,6 @@ export async function* watch(
       const headers = { accept: "application/x-ndjson" };
       exchange = await transport.send({ path, headers, staysOpen: true }, context, (open) => open);
       const received = exchange.response.headers;
-      checkApplied("filter", received);
-      checkApplied("erasures", received);
-      checkApplied("expiries", received);
-      checkApplied("whole_batches", received);
       const start = parseUint(received.get("x-scribe-from") ?? "");
       from ??= start;
       if (from === undefined) throw new ProtocolError("a watch lacks X-Scribe-From");

@@ -72,8 +72,6 @@ export interface Claim extends Verdicts, Pick<Receipt, "replayed"> {
   seq: bigint;
   time: bigint;
   balances?: bigint[];
-  /** Set if the cluster is below feature level 7. */
-  cannotCommit?: boolean;
   entry?: { size: bigint; principal: ByteString; leaf: Hash };
   /** Set if the value of a single write has a subject, which it may have inherited. */
   encrypted?: boolean;
@@ -129,8 +127,7 @@ export async function resolveKey(
     key.idempotencyKey = key.untrimmed;
     key.isUntrimmed = true;
   } catch (error) {
-    // An older node has no lookup.
-    if (!hasCode(error, "idempotency_key_not_found", "no_route")) throw error;
+    if (!hasCode(error, "idempotency_key_not_found")) throw error;
   }
   key.untrimmed = undefined;
 }
@@ -288,8 +285,7 @@ export function parseBatchClaim(fields: Fields, ops: readonly Operation[]): Clai
   const adds = ops.filter((op) => op.addition).length;
   if (adds > 0 && claim.balances?.length !== adds)
     throw new ProtocolError("the receipt does not have one balance for each add");
-  const cannotCommit = fields.has("cannot_commit") && fields.boolean("cannot_commit");
-  return { ...claim, cannotCommit, balances: adds > 0 ? claim.balances : undefined };
+  return { ...claim, balances: adds > 0 ? claim.balances : undefined };
 }
 
 function prepare(

@@ -67,7 +67,9 @@ async function putDocuments(ledger: Ledger, count: number, note = ""): Promise<v
 async function prepare(ledger: Ledger): Promise<void> {
   await ledger.start();
   await ledger.scribe(..."key add admin --role admin --to admin".split(" "));
-  await ledger.scribe(..."key add a --to a --prefix a/ --role writer --key-from admin".split(" "));
+  await ledger.scribe(
+    ..."key add a --to a --prefix a/ --role writer --access-key-file admin".split(" "),
+  );
   await connect(ledger, "state").addIndex("tags", { prefix: "a/", fields: ["tags"] });
   await putDocuments(ledger, 5);
 }
@@ -273,7 +275,7 @@ describe("a restored ledger, behind a relay that drops positions", () => {
   beforeAll(async () => {
     await prepare(ledger);
     await noteCursors(kept);
-    await ledger.scribe(..."backup backup --key-from admin".split(" "));
+    await ledger.scribe(..."backup backup --access-key-file admin".split(" "));
     await putDocuments(ledger, 2, "lost");
     await noteCursors(lost);
     await ledger.kill();

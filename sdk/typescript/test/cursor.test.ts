@@ -36,7 +36,9 @@ const seqsOf = (entries: Entry[]) => entries.map(({ seq }) => seq);
 beforeAll(async () => {
   await ledger.start();
   await ledger.scribe(..."key add admin --role admin --to admin".split(" "));
-  await ledger.scribe(..."key add a --to a --prefix a/ --role writer --key-from admin".split(" "));
+  await ledger.scribe(
+    ..."key add a --to a --prefix a/ --role writer --access-key-file admin".split(" "),
+  );
   const admin = connect("proven");
   await admin.addIndex("tags", { prefix: "a/", fields: ["tags"], clear: ["tags"] });
   for (let i = 0; i < 9; i++) {

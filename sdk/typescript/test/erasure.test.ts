@@ -471,7 +471,7 @@ test.each([
       const headers = { "content-type": "application/problem+json" };
       return new Response('{"status":409,"code":"proof_unavailable"}', { status: 409, headers });
     }
-    // The proofs of an older server are in the segment's tree.
+    // These proofs are in the segment's tree.
     return fetch(server === "older" ? url.replace("ledger_tree", "_") : url, init);
   });
   expect((await collect(c.subjectRecords(name))).map((e) => e.text())).toEqual(["a", "b", "c"]);

@@ -214,7 +214,7 @@ test("a page that verifiers would reject as too large is not made", () => {
 test("scribe checks the page, and prints the same fingerprint", async () => {
   writeFileSync(join(ledger.dir, "ledger.key"), ledger.key);
   writeFileSync(join(ledger.dir, "page.html"), evidenceHtml(evidence));
-  await ledger.scribe("verify", "--proof", "page.html", "--key", "ledger.key");
+  await ledger.scribe("verify", "--proof", "page.html", "--verifier-key", "ledger.key");
   const printed = await ledger.scribe("checkpoint", "--fingerprint");
   expect(printed.replaceAll(" ", "")).toContain(evidence.fingerprint);
 });

@@ -311,9 +311,9 @@ describe("resends", () => {
     expect(ages).toEqual([undefined, undefined, statesAge || undefined]);
   });
 
-  test("a late resend stops at an older node, and a new call is sent", async () => {
-    const olderNode = respond(400, problemOf("bad_request"));
-    const { client, requests } = scripted([suspending(11 * MINUTE_MS, loseRequest), olderNode]);
+  test("a late resend stops if its age is lost, and a new call is sent", async () => {
+    const withoutAge = respond(400, problemOf("bad_request"));
+    const { client, requests } = scripted([suspending(11 * MINUTE_MS, loseRequest), withoutAge]);
     const error = await failureOf(client.put("older", "v"));
     expect(requests.map(({ headers }) => headers[RETENTION])).toEqual(["600", "600;needs-age"]);
     expect(error.message).toContain("look at the ledger");
@@ -334,8 +334,8 @@ describe("resends", () => {
 
   test("a writer sends the unsent part of a chunk without an age", async () => {
     const tooLarge = respond(413, "too large", {});
-    const olderNode = respond(400, problemOf("bad_request"));
-    const steps = [tooLarge, suspending(11 * MINUTE_MS, loseRequest), olderNode];
+    const withoutAge = respond(400, problemOf("bad_request"));
+    const steps = [tooLarge, suspending(11 * MINUTE_MS, loseRequest), withoutAge];
     const { client, requests } = scripted(steps, 1);
     const writer = client.writer({ flushIntervalMs: Infinity });
     await writer.put("halves/1", "v");

@@ -24,7 +24,7 @@ beforeEach(async () => {
   ledger = await new Ledger().withErasure().start();
   project = join(ledger.dir, "project");
   mkdirSync(project);
-  writeFileSync(join(project, "ledger.pub"), await ledger.scribe("checkpoint", "--key"));
+  writeFileSync(join(project, "ledger.pub"), await ledger.scribe("checkpoint", "--verifier-key"));
 });
 afterEach(() => ledger.remove());
 
@@ -156,9 +156,14 @@ test("a git URL runs the quick start and the example", async () => {
     cpSync(join(ledger.dir, `${name}-access.key`), join(project, `${name}-access.key`));
   const output = await inProject("npm", "start", "--silent", "--", ledger.url, "ledger.pub");
   expect(output).toBe(/```text\n([^]*?)```/.exec(readme)?.[1]);
-  await inProject(SCRIBE, "verify", "--proof", "evidence.html", "--key", "ledger.pub");
+  await inProject(SCRIBE, "verify", "--proof", "evidence.html", "--verifier-key", "ledger.pub");
   const getFirst = (tenant: string, folder: string) =>
-    ledger.scribe("get", `${tenant}/events/1`, "--key-from", join(folder, `${tenant}-access.key`));
+    ledger.scribe(
+      "get",
+      `${tenant}/events/1`,
+      "--access-key-file",
+      join(folder, `${tenant}-access.key`),
+    );
   expect(await getFirst("globex", ledger.dir)).toContain('"actor":"alice"');
   await expect(getFirst("initech", project)).rejects.toThrow(/access key/);
 }, 300_000);

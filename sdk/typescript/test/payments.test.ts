@@ -24,7 +24,7 @@ const failure = (call: Promise<unknown>) => call.catch((error: unknown) => error
 beforeAll(async () => {
   await ledger.start();
   await ledger.scribe("key", "add", "admin", "--role", "admin", "--to", "admin");
-  const args = "key add tenant --to tenant --prefix t/ --role writer --key-from admin";
+  const args = "key add tenant --to tenant --prefix t/ --role writer --access-key-file admin";
   await ledger.scribe(...args.split(" "));
 });
 afterAll(() => ledger.remove());
@@ -403,11 +403,9 @@ describe.each(["unverified", "admin", "tenant"])("%s", (kind) => {
     );
   });
 
-  test("a record without a commitment is repeated, unless the cluster cannot commit", async () => {
+  test("a record without a commitment is repeated", async () => {
     await topUp();
     const stripped = await pay(connect(scripted(without("x-scribe-commit"))));
     expect(stripped).toMatchObject({ committed: false, repeated: true });
-    const older = tampering(/batch/, (body) => body.replace("{", '{"cannot_commit":true,'));
-    expect(await pay(connect(older))).toEqual({ ...stripped, repeated: undefined, replayed: true });
   });
 });

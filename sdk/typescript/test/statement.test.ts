@@ -38,7 +38,7 @@ beforeAll(async () => {
   await ledger.start();
   await ledger.scribe("key", "add", "admin", "--role", "admin", "--to", "admin");
   await ledger.scribe(
-    ..."key add tenant --to tenant --prefix a/ --role reader --key-from admin".split(" "),
+    ..."key add tenant --to tenant --prefix a/ --role reader --access-key-file admin".split(" "),
   );
   const admin = new Client(ledger.url, { accessKey: keyOf("admin") });
   await admin.batch([add("a/single", 1234567), put("a/why", "the rent")]);

@@ -157,10 +157,7 @@ test.each([
   expect(paths.filter((path) => path === STATE)).toHaveLength(count);
 });
 
-test("an older node is reported", async () => {
+test("a proxy without the route is reported", async () => {
   const client = verifying((url, init) => fetch(url.replace(STATE, "/v1/proof/none"), init));
-  await expect(client.get("d/1")).rejects.toThrow("upgrade nodes before clients");
-  const rejection = { status: 400, headers: { "x-scribe-ignored": "prove" } };
-  const writer = verifying(() => Promise.resolve(new Response("", rejection)));
-  await expect(writer.put("d/1", "")).rejects.toThrow("upgrade nodes before clients");
+  await expect(client.get("d/1")).rejects.toThrow("no route for the proof");
 });

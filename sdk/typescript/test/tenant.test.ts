@@ -25,7 +25,8 @@ const connect = (name: string, fetch?: Fetch, options?: ClientOptions) =>
   new Client(ledger.url, { verify: ledger.key, accessKey: keyOf(name), fetch, ...options });
 const keysOf = async (list: AsyncIterable<Entry>) =>
   (await collect(list)).map(({ key }) => key).join(" ");
-const rotate = () => ledger.scribe(..."signing rotate --overlap 0s --key-from admin".split(" "));
+const rotate = () =>
+  ledger.scribe(..."signing rotate --overlap 0s --access-key-file admin".split(" "));
 
 const ANSWER = "/v1/proof/answer";
 
@@ -45,7 +46,7 @@ beforeAll(async () => {
   await ledger.start();
   await ledger.scribe("key", "add", "admin", "--role", "admin", "--to", "admin");
   for (const args of ["tenant --to tenant --prefix a/ --prefix c/", "part --to part --prefix a/"])
-    await ledger.scribe(...`key add ${args} --role writer --key-from admin`.split(" "));
+    await ledger.scribe(...`key add ${args} --role writer --access-key-file admin`.split(" "));
   admin = connect("admin");
   tenant = connect(
     "tenant",
@@ -139,7 +140,7 @@ test("a proxy cannot narrow the scope, hide an entry or force a weaker proof", a
     connect("tenant", (url, init) => fetch(url.replace(from, to), init));
   const filtered = rewriting(/watch\?/, "$&op=delete&");
   await expect(collect(filtered.watch({ from: 0, limit: 1 }))).rejects.toThrow("omits");
-  await expect(rewriting(/answer$/, "none").get("a/1")).rejects.toThrow("upgrade nodes before");
+  await expect(rewriting(/answer$/, "none").get("a/1")).rejects.toThrow("no route for the");
 });
 
 test("only a proven limit or the caller's consent selects signed answers", async () => {
@@ -209,7 +210,8 @@ test("a read outlasts members that cannot sign", async () => {
   expect(await keysOf(watcher.watch({ from: 0, limit: 1 }))).toBe("a/1");
   refusals = Infinity;
   await expect(get("tenant")).rejects.toThrow(UnprovableError);
-  const add = "key add near --to near --prefix a/ --neighbor-proofs --role reader --key-from admin";
+  const add =
+    "key add near --to near --prefix a/ --neighbor-proofs --role reader --access-key-file admin";
   await ledger.scribe(...add.split(" "));
   expect(await get("near")).toMatchObject({ proven: "current", signed: false });
 });
@@ -306,7 +308,7 @@ test("a receipt outlasts a rotation of the signing key", async () => {
 
 test("a write is proven if its own receipt reveals that its signer is retired", async () => {
   await rotate(); // A receipt now has a key chain, which makes the client ask for key changes.
-  const verify = await ledger.scribe("checkpoint", "--key", "--key-from", "admin");
+  const verify = await ledger.scribe("checkpoint", "--verifier-key", "--access-key-file", "admin");
   const delay: Fetch = (url, init) =>
     fetch(url, init).finally(() => (init.method === "PUT" ? rotate() : undefined));
   const receipt = await connect("tenant", delay, { verify }).put("a/r/3", "", { prove: true });
@@ -353,7 +355,7 @@ test("verified lists agree with plain ones", async () => {
 
 test("an erasure reports the values that it leaves", async () => {
   const { seq } = await admin.put("late/1", "", { subject: "cy" }); // before the tenant exists
-  const args = "key add late --tenant late --manage-subjects --to late --key-from admin";
+  const args = "key add late --tenant late --manage-subjects --to late --access-key-file admin";
   await ledger.scribe(...args.split(" "));
   await admin.put("late/2", "", { subject: "cy" });
   const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
@@ -370,7 +372,7 @@ test("an erasure reports the values that it leaves", async () => {
 
 test("an erasure reaches several tenants only with allPrefixes", async () => {
   for (const name of ["left", "right"]) {
-    await ledger.scribe(...`tenant create ${name} --key-from admin`.split(" "));
+    await ledger.scribe(...`tenant create ${name} --access-key-file admin`.split(" "));
     await admin.put(`${name}/1`, "", { subject: "di" });
   }
   await expect(admin.erase("di")).rejects.toThrow("all_prefixes");

@@ -21,7 +21,7 @@ let [admin, signup]: Client[] = [];
 
 beforeAll(async () => {
   await ledger.start();
-  for (const args of ["admin --role admin", "signup --role provisioner --key-from admin"])
+  for (const args of ["admin --role admin", "signup --role provisioner --access-key-file admin"])
     await ledger.scribe(...`key add ${args} --to ${args.split(" ")[0]}`.split(" "));
   [admin, signup] = [connect(keyOf("admin")), connect(keyOf("signup"))];
 });

@@ -37,7 +37,7 @@ beforeAll(async () => {
     "tenant --to tenant --tenant t --manage-subjects",
     "wallet --to wallet --role writer --append-only --allow-adds",
   ])
-    await ledger.scribe(...`key add ${args} --key-from admin`.split(" "));
+    await ledger.scribe(...`key add ${args} --access-key-file admin`.split(" "));
   admin = new Client(ledger.url, { accessKey: keyOf("admin"), verify: ledger.key });
 });
 afterAll(() => ledger.remove());

@@ -29,20 +29,12 @@ function losing(count: number): Fetch {
   };
 }
 
-test("a node of an older version is reported as such, and not as dishonest", async () => {
-  const note = await ledger.read("/checkpoint?current=1");
-  const url = await mock((request, response) => {
-    if (request.url === "/checkpoint?current=1") {
-      response.writeHead(200, { "x-scribe-ignored": "current" }).end(note);
-    } else {
-      response.writeHead(404, { "content-type": "application/problem+json" });
-      response.end(problemOf("no_route", { detail: "there is nothing at this path" }));
-    }
+test("a missing route is blamed on the endpoint", async () => {
+  const url = await mock((_, response) => {
+    response.writeHead(404, { "content-type": "application/problem+json" });
+    response.end(problemOf("no_route", { detail: "there is nothing at this path" }));
   });
-  await expect(new Client(url).getMany(["k"])).rejects.toThrow("upgrade the node");
-  await expect(new Client(url, { verify: ledger.key }).checkpoint()).rejects.toThrow(
-    "upgrade the node",
-  );
+  await expect(new Client(url).getMany(["k"])).rejects.toThrow("check the endpoint's URL");
 });
 
 test("the timeout ends a response whose body never settles", async () => {

@@ -69,7 +69,16 @@ test("the trust file is shared with scribe, and exposes a rollback and a fork", 
   await ledger.start();
   writeFileSync(path("key"), ledger.key);
   await Promise.all(["b", "c", "d"].map((key) => connect().put(key, "1", { prove: true })));
-  await ledger.scribe("verify", "d", "--key", "key", "--state", "trust", "--save", "proof");
+  await ledger.scribe(
+    "verify",
+    "d",
+    "--verifier-key",
+    "key",
+    "--state",
+    "trust",
+    "--save",
+    "proof",
+  );
   expect(
     (await checkProof(readFileSync(path("proof")), ledger.key, { key: "d", value: "1" })).entry.op,
   ).toBe("put");
@@ -294,7 +303,7 @@ test("a client certificate with prefixes gets signed answers over a private CA",
     "certs/ca.pem",
     "--cert-file",
     "certs/orders.pem",
-    "--key-file",
+    "--cert-key-file",
     "certs/orders-key.pem",
   ];
   await ledger.scribe("key", "add", "admin", "--role", "admin", "--to", "admin.key", ...tls);
@@ -307,7 +316,7 @@ test("a client certificate with prefixes gets signed answers over a private CA",
     "--prefix",
     "orders/",
     "--certificate",
-    "--key-from",
+    "--access-key-file",
     "admin.key",
     ...tls,
   );

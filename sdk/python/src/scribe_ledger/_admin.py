@@ -54,7 +54,7 @@ async def fetch_pages(
 
 
 def omit_empty(body: Fields) -> Fields:
-    """Drop the unset members, because an older server rejects those that it does not know."""
+    """Drop the unset members."""
     return {name: item for name, item in body.items() if item}
 
 
@@ -77,7 +77,7 @@ def parse_optional_time(fields: Fields, name: str) -> datetime | None:
 
 
 def parse_remains(response: Fields) -> Remains | None:
-    """Return the `remains` of a response, or None if the server is too old to report them."""
+    """Return the `remains` of a response, or None if it has none."""
     fields = response.get("remains")
     if fields is None:
         return None

@@ -84,8 +84,8 @@ def _is_forgotten(failure: BaseException, is_late: bool) -> bool:
     if not isinstance(failure, ServerError):
         return False
 
-    is_rejected_by_older_node = is_late and failure._ledger_code == "bad_request"
-    return failure._is_forgotten or is_rejected_by_older_node
+    has_lost_age = is_late and failure._ledger_code == "bad_request"
+    return failure._is_forgotten or has_lost_age
 
 
 def _shows_not_applied(failure: BaseException, is_stream: bool) -> bool:
@@ -131,7 +131,7 @@ class Attempts:
     states_age: bool = False  # Only its idempotency key keeps a resend from being applied again.
     may_be_applied: bool = False
     has_broken: bool = False  # An attempt has got a 5xx or has lost its connection.
-    is_late: bool = False  # The latest attempt needs a node that understands its age.
+    is_late: bool = False  # The latest attempt is rejected if it arrives without its age.
     first: Instant | None = None
     latest: Instant | None = None
     first_unknown: Instant | None = None  # from which the age counts
@@ -164,7 +164,7 @@ class Attempts:
 
         self.is_late = age_ms >= (self.retention - _RETENTION_MARGIN) * 1000
         if self.is_late:
-            # An older node would ignore the age and apply the write again, but it rejects this.
+            # A node rejects this if a proxy drops the age, and so does not write again.
             added[RETENTION_HEADER] = f"{asked};needs-age"
         return added
 

@@ -21,7 +21,7 @@ from ._wire import Request
 _SUBJECTS_PER_REQUEST = 1000
 _REMEMBERED_SUBJECTS = 16_384
 _MAX_RESPONSE_BYTES = 8 << 20
-_OLDER_NODE_SECONDS = 60  # after which a node without the route may have been upgraded
+_NO_ROUTE_SECONDS = 60  # how long a server that blocks the route is not asked again
 
 
 class _Known(NamedTuple):
@@ -121,8 +121,8 @@ class ErasureProver:
         try:
             statuses = await self._fetch(pin, subject_ids, consistency)
         except ServerError as error:
-            if error.status in (403, 404, 405):  # from an older node, or a gateway
-                self._lacks_route_until = time.monotonic() + _OLDER_NODE_SECONDS
+            if error.status in (403, 404, 405):  # from a proxy or a gateway
+                self._lacks_route_until = time.monotonic() + _NO_ROUTE_SECONDS
             return False
         except UnavailableError:
             # The values may be readable. If they are not, the request for a receipt fails too.

@@ -209,8 +209,8 @@ class CannotSignError(UnprovableError):
     """No endpoint that responded has the signing key."""
 
 
-def too_old() -> UnprovableError:
-    return UnprovableError("the node is too old for this client; upgrade nodes before clients")
+def lacks_route() -> UnprovableError:
+    return UnprovableError("the server has no route for the proof; check the endpoint's URL")
 
 
 def too_old_for(subject: str) -> ClientTooOldError:

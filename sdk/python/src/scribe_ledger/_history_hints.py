@@ -32,7 +32,7 @@ async def skip_later_versions(
     later = Listing(from_time=listing.to_time, keys_only=True, limit=1)
     try:
         hint = await _suggest_last_seq(reads, key, 0, as_of, later, consistency)
-    except ScribeError:  # No read needs a hint, and an older node gives none.
+    except ScribeError:  # No read needs a hint.
         return as_of, unfiltered
     if hint is not None:
         first = await reads.read_newest(key, hint, Listing(), consistency)
@@ -89,7 +89,7 @@ async def _prove_page(
     """Return the next versions, of which there is at least one."""
     rest = replace(without_filter(listing), from_time=listing.from_time, limit=None)
     size, hint = _unfiltered_page_size(listing), None
-    with suppress(ScribeError):  # No read needs a hint, and an older node gives none.
+    with suppress(ScribeError):  # No read needs a hint.
         hints = replace(rest, keys_only=True, limit=size)
         hint = await _suggest_last_seq(reads, key, from_seq, newest_seq, hints, consistency)
     if hint is not None:

@@ -65,7 +65,7 @@ async def _build_index(
 ) -> Index:
     if isinstance(clear, str):
         raise TypeError('clear must be a list, such as ["customer.id"]')
-    if paths := list(clear):  # A server below feature level 6 rejects the field.
+    if paths := list(clear):
         request["clear"] = paths
     headers, body = {"Content-Type": "application/json"}, json.dumps(request).encode()
     response = await transport.send(Request("POST", "/v1/admin/indexes", headers, body))

@@ -41,13 +41,13 @@ class PageProver:
         """Return the records that one response proves in the ledger tree, by seq."""
         try:
             shown = await self._answers.fetch([entry.seq for entry in entries], _TARGET)
-        except CannotSignError:  # an older archive reader
+        except CannotSignError:  # no endpoint has the signing key
             return {}
         except ServerError as error:
             if error.code == "proof_unavailable":  # an archive reader
                 return {}
             raise
         if shown.proof.parts:
-            # An older node uses sorted trees, which only an audit compares with the ledger.
+            # Only an audit compares sorted trees with the ledger, so their parts prove too little.
             return {}
         return {seq: (record, shown.checkpoint) for seq, record in shown.records.items()}

@@ -4,7 +4,7 @@ import json
 from typing import NamedTuple
 
 from ._consistency import Consistency
-from ._errors import ForbiddenError, ProofDeniedError, ServerError, too_old
+from ._errors import ForbiddenError, ProofDeniedError, ServerError, lacks_route
 from ._proofs.keys import MAX_CHANGES, Change, parse_valid_changes
 from ._proofs.note import parse_checkpoint
 from ._results import Checkpoint
@@ -50,7 +50,7 @@ class ProofFetcher:
             ) from error
         except ServerError as error:
             if request.method == "POST" and (error.code == "no_route" or error.status == 405):
-                raise too_old() from error
+                raise lacks_route() from error
             raise
 
     async def fetch_checkpoint(self, consistency: Consistency, *, current: bool) -> Checkpoint:

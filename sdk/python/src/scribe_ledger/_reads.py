@@ -13,7 +13,7 @@ from typing import NamedTuple, TypeVar
 from ._consistency import LINEARIZABLE, Consistency
 from ._cursor import PAGE, Trail, current_trail
 from ._encoding import AsOf, KeyRange, check_int, check_time, decode_key, parse_time
-from ._errors import ErasedError, NotFoundError, ProtocolError, ServerError, erased_error
+from ._errors import ErasedError, NotFoundError, ProtocolError, erased_error
 from ._indexes import OnCoverage, parse_coverage, search_params
 from ._proofs.binary import Search
 from ._proofs.record import Record
@@ -223,17 +223,8 @@ class Reads:
             return
         on_newest(newest)
         entries = self.list_ascending(key, from_seq, newest.seq, listing, consistency)
-        try:
-            async with aclosing(entries):
-                async for entry in entries:
-                    from_seq = entry.seq + 1
-                    yield entry
-        except ServerError as error:
-            if error.code != "bad_request":
-                raise
-            # An older node lists only newest first. Any other mistake is reported again.
-            rest = replace(listing, limit=None)
-            for entry in await self.read_backward(key, from_seq, newest.seq, rest, consistency):
+        async with aclosing(entries):
+            async for entry in entries:
                 yield entry
 
     async def read_newest(
@@ -260,14 +251,9 @@ class Reads:
         self, key: bytes, from_seq: int, as_of: AsOf, listing: Listing, consistency: Consistency
     ) -> Entries:
         """Yield the versions that the server claims, oldest first, also if the client verifies."""
-
-        def check(headers: Mapping[str, str]) -> None:
-            if "reverse" in headers.get("X-Scribe-Ignored", ""):
-                raise ProtocolError("the server cannot list a history oldest first; upgrade it")
-
         params = as_of_param(as_of) | {"values": not listing.keys_only}
         params |= {"reverse": True, "cursor": str(from_seq)}
-        return self._list("/v1/history/", key, params, listing, consistency, on_page=check)
+        return self._list("/v1/history/", key, params, listing, consistency)
 
     async def range(
         self,
@@ -312,14 +298,10 @@ class Reads:
         return self._list("/v1/index/", index, params, listing, consistency, on_page=report)
 
     def uncovered(self, search: Search, as_of: AsOf, listing: Listing) -> Entries:
-        def check(headers: Mapping[str, str]) -> None:
-            if "uncovered" in headers.get("X-Scribe-Ignored", ""):
-                raise ProtocolError("the server cannot list uncovered documents; upgrade it")
-
         index = search.index.encode()
         params = search_params(search) | as_of_param(as_of)
         params |= {"uncovered": True, "keys_only": listing.keys_only}
-        return self._list("/v1/index/", index, params, listing, LINEARIZABLE, on_page=check)
+        return self._list("/v1/index/", index, params, listing, LINEARIZABLE)
 
     def entries(
         self,
@@ -380,7 +362,7 @@ class Reads:
                         raise TypeError("next is not a string")
                     unreadable.add_page(response)
                 if entries and listing.is_filtered and not is_filtered:
-                    raise ProtocolError("the server ignored the filter; upgrade it")
+                    raise ProtocolError("the filter was not applied; a proxy may have dropped it")
                 # Both limit the work for a page.
                 may_be_empty = is_filtered or path == "/v1/index/"
                 if cursor and (cursor == params.get("cursor") or not (entries or may_be_empty)):

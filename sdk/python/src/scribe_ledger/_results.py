@@ -159,7 +159,7 @@ class Receipt(Serializable):
     each add, in order.
 
     `committed` indicates that the proven record of every add commits to this request. Proven adds
-    without a commitment are `repeated`, unless the cluster is below feature level 7.
+    without a commitment are `repeated`.
 
     `replayed` is the server's claim that an earlier request with the idempotency key appended the
     entries. That request may have been a lost attempt of this call. No proof covers the claim.
@@ -320,7 +320,7 @@ class ErasureReceipt(Serializable):
     content of a receipt file. If that receipt is not `complete`, `pending_reason` states why, and
     `destroy_at` when the keys will be destroyed, if that is known. `left` is set if the erasure
     leaves, or may leave, readable values under the same name. `erase` also reports what `remains`
-    readable besides values, unless the server is too old. None of these four is proven.
+    readable besides values. None of these four is proven.
 
     With `expired`, the subject's latest erasure was an expiry, which leaves newer values readable.
     `was_erased` states whether the person was erased at some time. Both are proven.

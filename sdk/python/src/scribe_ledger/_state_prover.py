@@ -9,7 +9,7 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from ._consistency import Consistency
-from ._errors import ProofDeniedError, ServerError, UnprovableError, too_old
+from ._errors import ProofDeniedError, ServerError, UnprovableError, lacks_route
 from ._fork import STATE_LOCK
 from ._proof_driver import Declined
 from ._proof_fetcher import MAX_PROOF_BYTES, ProofFetcher
@@ -122,5 +122,5 @@ class StateProver:
                 return Declined(error)
             raise
         if response.headers.get("Content-Type", "").startswith("application/json"):
-            raise too_old()
+            raise lacks_route()
         return await self.open(response.body, sent, consistency)

@@ -55,7 +55,7 @@ def _check_subject(entry: Entry, record: Record, target: dict[str, str]) -> None
 async def read_plaintext_keys(
     transport: Transport, target: dict[str, str], on_skip: OnSkip | None
 ) -> AsyncGenerator[str, None]:
-    """Yield the subject's keys that may have a plaintext version. An older server lists all."""
+    """Yield the subject's keys that may have a plaintext version."""
     seen: set[str] = set()
     pages = _list_pages(transport, target, {"keys_only": True, "plaintext_keys": True}, on_skip)
     async with aclosing(pages):

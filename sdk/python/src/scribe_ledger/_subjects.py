@@ -56,8 +56,7 @@ class Subjects:
                 with parsing("list of subjects"):
                     statuses = [_parse_status(fields) for fields in page["subjects"]]
                 for status in statuses:
-                    if status.hold or not held:  # An older server ignores the parameter.
-                        yield status
+                    yield status
 
     @repeat_if_retired
     async def erase(
@@ -69,7 +68,7 @@ class Subjects:
         all_prefixes: bool,
     ) -> ErasureReceipt:
         target: dict[str, object] = {**to_target(name, subject_id, tenant)}
-        if all_prefixes:  # An older server rejects the field.
+        if all_prefixes:
             target["all_prefixes"] = True
         fields = await self._post("erase", target)
         status = _parse_status(fields)

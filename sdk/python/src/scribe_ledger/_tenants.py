@@ -23,7 +23,7 @@ from ._admin import (
     unite_ids,
 )
 from ._encoding import check_int, check_time, format_time
-from ._errors import OutcomeUnknownError, ProtocolError, ServerError
+from ._errors import OutcomeUnknownError, ServerError
 from ._results import Remains
 from ._serializable import Serializable
 from ._transport import Transport
@@ -86,7 +86,7 @@ class TenantClosure(Serializable):
         other_subjects: The ids of subjects with readable values that are not the tenant's.
         unencrypted: The number of puts without a subject, which no erasure affects.
         tenant_hold: The whole tenant is on legal hold.
-        remains: What stays readable besides values. An older server does not report it.
+        remains: What stays readable besides values.
     """
 
     complete: bool
@@ -119,16 +119,9 @@ class Tenants:
             body |= {"if_absent": True}
         if exist_ok:
             body |= {"exist_ok": True}
-        if months:  # An older node rejects the field.
+        if months:
             body |= {"months": months}
-        tenant = _parse_tenant(await change(self._transport, "POST", _TENANTS, body))
-        has_months = tenant.retention is not None and tenant.retention.months == months
-        if months and not has_months:
-            raise ProtocolError(
-                "the tenant exists, but the node has not set its retention; upgrade the node, and "
-                "have an admin set it"
-            )
-        return tenant
+        return _parse_tenant(await change(self._transport, "POST", _TENANTS, body))
 
     async def get(self, name: str) -> Tenant:
         request = Request("GET", _build_path(_TENANTS, name))

@@ -159,7 +159,7 @@ class AsyncTransaction:
                 unread, None, LINEARIZABLE, self._snapshot
             )
             if not snapshot.position and not self._snapshot:
-                raise ProtocolError("transactions need feature level 5; run scribe upgrade confirm")
+                raise ProtocolError("the server reports no position for a transaction's reads")
         if self._snapshot not in (None, snapshot):  # A concurrent read has selected the state.
             return await self._read(keys)
         self._snapshot = snapshot

@@ -181,7 +181,7 @@ class AmountChecks:
         except ServerError as error:
             if error.code not in ("proof_unavailable", "bad_request"):
                 raise
-            # An archive reader or an older node would also decline each half of the read.
+            # An archive reader would also decline each half of the read.
             return {}
         found = {}
         for seq, record in shown.records.items():

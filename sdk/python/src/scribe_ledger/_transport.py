@@ -30,7 +30,6 @@ from ._errors import (
     outcome_forgotten,
     outcome_unknown,
     reject_stray_statement,
-    too_old,
     unchecked_endpoints,
 )
 from ._foreign import check_form
@@ -54,10 +53,6 @@ _EARLY_REJECTION_TIMEOUT = 2
 _WATCH_SILENCE = 30  # three heartbeats
 # A rotation without overlap invalidates a secret just before the new one reaches its file.
 _NEW_SECRET_POLLS, _NEW_SECRET_INTERVAL = 10, 0.1
-_OLDER_NODE_TIMES = (
-    "the node skips times that are not RFC 3339, such as those with +0200, without counting them; "
-    "upgrade it"
-)
 _REPLACED = "the node belongs to a cluster that a failover has replaced"
 _STORE_CODES = "cold_unavailable", "key_store_unavailable"
 _LAG_CODES = "bad_request", "no_route", "key_not_found", "version_not_found"
@@ -381,8 +376,6 @@ class Transport:
             await exchange.close()
             raise LinkError(_REPLACED)
         self.report_hint(exchange.headers.get("X-Scribe-Hint", ""))
-        if "unreadable_times" in exchange.headers.get("X-Scribe-Ignored", ""):
-            self.report_hint(_OLDER_NODE_TIMES)
         if request.is_watch and exchange.status == 200:
             timeouts["read"] = max(self._timeout, _WATCH_SILENCE)
             stream = Response(exchange.headers, unread=exchange, endpoint=endpoint)
@@ -407,9 +400,6 @@ class Transport:
                 body = await self._read_body(exchange, _MAX_PROBLEM_BYTES, None)
                 text = self.credentials.redact(body.decode(errors="replace"))
                 problem = parse_problem(exchange.status, exchange.headers, text)
-                ignored = exchange.headers.get("X-Scribe-Ignored", "").split(", ")
-                if exchange.status == 400 and "prove" in ignored:
-                    problem.args = (f"{problem}: {too_old()}",)
                 raise reject_stray_statement(request.target, problem)
             if is_success:
                 body = await self._read_body(exchange, request.limit, request.sink)

@@ -109,7 +109,6 @@ async def watch(
             if exchange is None:
                 raise ProtocolError("the response is not a watch")
             try:
-                _check_applied(callbacks.params, exchange)
                 may_rewind = is_whole and not has_begun and not after
                 first = cursor.start(exchange, may_rewind=may_rewind)
                 if checker and may_rewind:
@@ -160,12 +159,6 @@ async def watch(
         transport.leave(endpoint)
         await transport.io.sleep(backoff(failures))
         failures += 1
-
-
-def _check_applied(params: Params, exchange: Exchange) -> None:
-    for name in exchange.headers.get("X-Scribe-Ignored", "").split(", "):
-        if name in params:
-            raise ProtocolError(f"the node cannot report {name}; upgrade the node")
 
 
 class _Cursor:

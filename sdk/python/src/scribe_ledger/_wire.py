@@ -200,7 +200,7 @@ def parse_failure(fields: dict[str, Any]) -> ServerError:
     status, code = parse_uint(fields["status"]), str(fields.get("code", ""))
     message = f"{status} {code}".strip() + f": {fields.get('detail') or fields.get('title', '')}"
     if code == "no_route":
-        message += "; check the endpoint's URL, or upgrade the node"
+        message += "; check the endpoint's URL"
     printable = "".join(c if c.isprintable() else " " for c in message[:1000])
     error = server_error(printable.strip(": "), status, code)
     error._is_forgotten = code == "outcome_unknown" and fields.get("forgotten") is True

@@ -110,7 +110,7 @@ class WriteBuffer:
             except OutcomeUnknownError as error:
                 cause = error.__cause__
                 if error._is_forgotten and isinstance(cause, ServerError):
-                    # An older node has rejected the whole request as late.
+                    # The node has rejected the whole request, which was late and lost its age.
                     keys = [key for _, key, _ in self._items[:count]]
                     return [outcome_forgotten(cause, key) for key in keys], attempts
                 if count == 1 or getattr(cause, "status", 0) != TOO_LARGE:
@@ -225,7 +225,7 @@ class WriteBuffer:
         self._items: list[tuple[Operation, str, bytes]] = []  # with the idempotency key and line
         self._size = 0
         self._known: list[Pending] = []  # about the ledger, before each operation was first sent
-        # The keys of operations that may be rejected. Below level 7, rejections are not final,
+        # The keys of operations that may be rejected. A failover can lose a rejection,
         # so a repeated operation must not see a later operation on its key.
         self._guarded: set[bytes] = set()
         self._may_be_applied = False

@@ -161,7 +161,6 @@ class WriteChecks:
         attached: Attached,
         *,
         prove: bool,
-        can_commit: bool,
     ) -> Receipt:
         ops, opening = resolve_adds(ops, receipt.balances, write.idempotency_key)
         writes = [op for op in ops if op.kind != "check"]
@@ -178,7 +177,7 @@ class WriteChecks:
             records = await self._appended.prove(appended, attached.shown)
             if _has_uncommitted_add(writes, records):
                 # This request asked for commitments, so an earlier one has appended the records.
-                is_repeated |= can_commit
+                is_repeated = True
             else:
                 is_committed = bool(receipt.balances)
             for principal in {record.principal for record in records}:

@@ -206,11 +206,10 @@ class WriteLists:
     ) -> None:
         try:
             outage.check()
-            receipt, fields = parse_batch_receipt(document, batch.ops)
+            receipt, _ = parse_batch_receipt(document, batch.ops)
             if self._checks and attached:
-                can_commit = fields.get("cannot_commit") is not True
                 receipt = await self._checks.check_batch(
-                    batch.write, batch.ops, receipt, attached, prove=True, can_commit=can_commit
+                    batch.write, batch.ops, receipt, attached, prove=True
                 )
             batch.result = receipt
         except ScribeError as error:

@@ -64,12 +64,8 @@ class Writes:
         """
         if call.untrimmed_key is None:
             return
-        try:
-            if await self.find_outcome(call.untrimmed_key):
-                call.key = call.untrimmed_key
-        except ServerError as error:
-            if error.code != "no_route":  # An older node has no lookup.
-                raise
+        if await self.find_outcome(call.untrimmed_key):
+            call.key = call.untrimmed_key
         call.untrimmed_key = None
 
     async def _check_key(self, call: Call) -> None:
@@ -178,10 +174,7 @@ class Writes:
             receipt, fields = parse_batch_receipt(response.body, ops)
             if self.checks and attached:
                 await attached.receive(fields)
-                can_commit = fields.get("cannot_commit") is not True
-                receipt = await self.checks.check_batch(
-                    write, ops, receipt, attached, prove=prove, can_commit=can_commit
-                )
+                receipt = await self.checks.check_batch(write, ops, receipt, attached, prove=prove)
             return _mark_replay(receipt, response)
         except Exception as error:  # No failure after a receipt may look like a rejection.
             if not request.is_write:

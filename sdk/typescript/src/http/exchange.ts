@@ -21,7 +21,7 @@ export class Exchange {
   sentAt?: Instant;
   /** What `fetch` was seen to do with the request. It is set together with `sentAt`. */
   sendings?: Sendings;
-  /** Set if the request is a resend that an older node rejects. */
+  /** Set if the request is a resend that the node rejects if a proxy drops its age. */
   isLate?: boolean;
   /** Set if the lines of a stream's response show that none of its operations is applied. */
   hasAppliedNothing?: boolean;

@@ -18,7 +18,7 @@ export interface Attempt {
   earlierMayBeApplied?: boolean;
   /** Set if `fetch` was seen to send the request before it got this result. */
   wasRepeated?: boolean;
-  /** Set for a resend that an older node rejects, because it may have forgotten the key. */
+  /** Set for a resend that the node rejects if a proxy drops its age. */
   isLate?: boolean;
   /** Set if no other request can have the idempotency key. */
   isKeyGenerated?: boolean;
@@ -40,8 +40,8 @@ const REDIRECTS = [301, 302, 307, 308];
 export function decide(attempt: Attempt): Decision {
   const { response, isLate, earlierMayBeApplied, wasRepeated } = attempt;
 
-  const isTooLateForNode = isLate && ledgerCode(response) === "bad_request";
-  if (response?.isForgotten || isTooLateForNode) return { retry: false, outcome: "forgotten" };
+  const hasLostAge = isLate && ledgerCode(response) === "bad_request";
+  if (response?.isForgotten || hasLostAge) return { retry: false, outcome: "forgotten" };
 
   const hasOpenAttempts = (earlierMayBeApplied || wasRepeated) && !settlesEarlier(attempt);
   return {

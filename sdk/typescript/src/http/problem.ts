@@ -22,7 +22,6 @@ const BAD_HANDSHAKE =
   /CERT|^UNABLE_TO_VERIFY_LEAF_SIGNATURE$|^ERR_SSL_(?:WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG|TLSV1_ALERT_UNKNOWN_CA)$/;
 
 const PROBLEM_TYPE_PREFIX = "urn:scribe:problem:";
-const TOO_OLD = "the node is too old for this client's proofs; upgrade nodes before clients";
 const OTHER_STATEMENTS = ["precondition_failed", "erased"];
 /** The statements with which a route can respond. The first match applies. */
 const STATEMENTS: [RegExp, string[]][] = [
@@ -34,8 +33,6 @@ const STATEMENTS: [RegExp, string[]][] = [
 
 /** Converts an error response, which may come from a proxy. */
 export function errorOfResponse(status: number, headers: Headers, body: string): ServerError {
-  if (status === 400 && isIgnored("prove", headers))
-    return newServerError(TOO_OLD, { status, code: "bad_request" });
   // A proxy that compresses makes the tag weak.
   const tag = headers.get("etag")?.replace(/^W\/|"/g, "");
   const seq = parseUint(headers.get("x-scribe-seq") ?? tag ?? "");
@@ -71,7 +68,7 @@ export function errorOfProblem(
     fields.string("code", ""),
     fields.string("detail", fields.string("title", "")),
   ];
-  const remedy = code === "no_route" ? "; check the endpoint's URL, or upgrade the node" : "";
+  const remedy = code === "no_route" ? "; check the endpoint's URL" : "";
   return newServerError(subject + detail + remedy, {
     ...known,
     status: known?.status ?? Number(fields.uint("status")),
@@ -97,22 +94,13 @@ export function rejectStrayStatement(path: string, error: ServerError): Error {
   return new VerificationError(message, { cause: error });
 }
 
-/** Throws the error of a request for a proof, or explains that the node predates its route. */
-export function explainIfTooOld(cause: unknown): never {
+/** Throws the error of a request for a proof, or explains that it has not reached its route. */
+export function explainMissingRoute(cause: unknown): never {
   const isMissing = cause instanceof ServerError && [404, 405, 415].includes(cause.status);
   if (!isMissing || cause.code === "index_not_found") throw cause;
-  throw new UnprovableError(TOO_OLD, { cause });
-}
-
-export function isIgnored(parameter: string, headers: Headers): boolean {
-  return !!headers.get("x-scribe-ignored")?.split(", ").includes(parameter);
-}
-
-/** Rejects the response of a node that predates a query parameter. */
-export function checkApplied(parameter: string, headers: Headers): void {
-  if (isIgnored(parameter, headers)) {
-    throw new ProtocolError(`the node ignored the parameter ${parameter}; upgrade the node`);
-  }
+  throw new UnprovableError("the server has no route for the proof; check the endpoint's URL", {
+    cause,
+  });
 }
 
 /** Reports whether the error of a single request is one that precedes the sending. */

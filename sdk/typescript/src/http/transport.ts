@@ -25,7 +25,6 @@ import {
   describeFailure,
   errorOfResponse,
   isHandshakeFailure,
-  isIgnored,
   mayBeBlocked,
   rejectStrayStatement,
 } from "./problem.js";
@@ -186,7 +185,6 @@ export class Transport {
   /** Whether an archive reader has responded to a linearizable request. */
   hasUsedArchive = false;
   private preferred = 0;
-  private hasWarnedOfOlderTimes = false;
   /** Each call of `suspectEndpoints` starts a new set, which voids the checks in flight. */
   private suspects = new Set<number>();
 
@@ -430,7 +428,6 @@ export class Transport {
       if (pinned) checkNotBehind(response, pinned);
       const hint = response.headers.get("x-scribe-hint");
       if (hint) this.notifier.notify(() => this.onHint?.(hint));
-      if (isIgnored("unreadable_times", response.headers)) this.warnOfOlderTimes();
       context.trail?.observe(response.headers.get("x-scribe-list"));
       if (response.ok || response.status === request.readsStatus) return await read(exchange);
       const problem = toText(await exchange.bytes(MAX_PROBLEM_BYTES));
@@ -438,13 +435,6 @@ export class Transport {
     } finally {
       stopWatchdog();
     }
-  }
-
-  /** A node that does not count unreadable times also reads fewer forms. One warning is enough. */
-  private warnOfOlderTimes(): void {
-    if (this.hasWarnedOfOlderTimes) return;
-    this.hasWarnedOfOlderTimes = true;
-    this.warn("the node skips times that are not RFC 3339 without counting them; upgrade it");
   }
 
   /** Passes a warning to `onHint` or the console, once the client holds no mutex. */

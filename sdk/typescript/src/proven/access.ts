@@ -7,7 +7,7 @@ import { Fields } from "../base/fields.js";
 import type { KeyRange } from "../base/keyrange.js";
 import { type Hash, sha256 } from "../base/sha256.js";
 import { UnprovableError, VerificationError, check, hasCode } from "../errors.js";
-import { explainIfTooOld } from "../http/problem.js";
+import { explainMissingRoute } from "../http/problem.js";
 import type { Context, Transport } from "../http/transport.js";
 import { type Scope, covers } from "../verify/extract.js";
 import { parseProof, verifyPortable } from "../verify/inclusion.js";
@@ -119,7 +119,7 @@ export class Access {
     const path = "/v1/proof/access?if_limited=1&consistency=stale";
     const body = await this.transport
       .get(path, { signal: context.signal }, 3 * MAX_PROOF_BYTES)
-      .catch((error: unknown) => (hasCode(error, "forbidden") ? "" : explainIfTooOld(error)));
+      .catch((error: unknown) => (hasCode(error, "forbidden") ? "" : explainMissingRoute(error)));
     if (body.length === 0) return undefined;
     const proof = parseProof(body);
     const value = proof.base64("value_b64");

@@ -3,7 +3,7 @@
 import { type ByteString, type Bytes, toText } from "../base/bytes.js";
 import { compare } from "../base/keyrange.js";
 import { RollbackError, check, hasCode } from "../errors.js";
-import { explainIfTooOld } from "../http/problem.js";
+import { explainMissingRoute } from "../http/problem.js";
 import { linearizable } from "../http/stale.js";
 import type { Context, Transport } from "../http/transport.js";
 import { isOnlyErasedSigned } from "../verify/onlyerased.js";
@@ -44,7 +44,7 @@ export function requestAnswer(transport: Transport, body: Bytes, context: Contex
     .send({ ...request, method: "POST", body }, context, (exchange) =>
       exchange.bytes(MAX_PAGE_BYTES),
     )
-    .then(decodeReply, explainIfTooOld);
+    .then(decodeReply, explainMissingRoute);
 }
 
 export class Answers {

@@ -13,7 +13,7 @@ import {
   hasCode,
 } from "../errors.js";
 import type { Evidence } from "../evidence/evidence.js";
-import { explainIfTooOld } from "../http/problem.js";
+import { explainMissingRoute } from "../http/problem.js";
 import type { Context, Transport } from "../http/transport.js";
 import { type Confirmation, anchorsOf, findConfirmation, verifyAudit } from "../verify/audit.js";
 import { parseProof } from "../verify/inclusion.js";
@@ -41,7 +41,9 @@ export async function checkAudited(
   context: Context,
 ): Promise<Audited> {
   checkArgument(checkpoint, "audited requires the result of a verified read, or a checkpoint");
-  const body = await transport.get("/v1/audits", context, MAX_PAGE_BYTES).catch(explainIfTooOld);
+  const body = await transport
+    .get("/v1/audits", context, MAX_PAGE_BYTES)
+    .catch(explainMissingRoute);
   const audits = parseProof(body).objects("audits");
   const own = audits.find((audit) => audit.string("auditor") === auditor);
   const newest = await findConfirmation(own && parseCheckpoint(own.string("checkpoint")), auditor);
@@ -77,7 +79,7 @@ export async function addConfirmation(
     try {
       audit = await transport.send(request, context, (exchange) => exchange.bytes(MAX_PAGE_BYTES));
     } catch (cause) {
-      if (!hasCode(cause, "not_audited")) return explainIfTooOld(cause);
+      if (!hasCode(cause, "not_audited")) return explainMissingRoute(cause);
       const left = deadline - performance.now();
       const message = `no confirmation within auditTimeoutMs: ${cause.message}`;
       if (left <= 0) throw new UnavailableError(message, { cause });

@@ -1,7 +1,6 @@
 // Fetches checkpoints. The caller must verify them.
 
 import { RollbackError, hasCode } from "../errors.js";
-import { checkApplied } from "../http/problem.js";
 import type { Context, Transport } from "../http/transport.js";
 import { timeParameter, withQuery } from "../http/url.js";
 import { type Checkpoint, parseCheckpoint } from "../verify/note.js";
@@ -17,10 +16,7 @@ export async function fetchCheckpoint(
   path: typeof CURRENT | typeof PUBLISHED,
   context: Context,
 ): Promise<Checkpoint> {
-  const note = await transport.send({ path }, context, (exchange) => {
-    checkApplied("current", exchange.response.headers);
-    return exchange.bytes(MAX_PROOF_BYTES);
-  });
+  const note = await transport.send({ path }, context, (open) => open.bytes(MAX_PROOF_BYTES));
   return parseCheckpoint(new TextDecoder().decode(note));
 }
 

@@ -114,7 +114,7 @@ export class Erasures {
     }
     const status = statuses.get(subjectId);
     if (suffices(status)) return status;
-    // The status is newer than the pin, or the node predates the route for many subjects. A node
+    // The status is newer than the pin, or a proxy blocks the route for many subjects. A node
     // that serves stale reads may lag behind the one that has reported the erasure.
     const current = linearizable(context);
     const erasure = await this.trust.fetchAccepted(

@@ -85,7 +85,7 @@ export async function* proveOldestFirst(
 
 /**
  * Returns the unproven seqs of the oldest versions from a time on. No read needs a hint, so it returns
- * undefined after an error, such as that of an older node.
+ * undefined after an error.
  */
 async function suggestSeqs(
   { plain }: Prover,

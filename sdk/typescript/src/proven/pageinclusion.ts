@@ -46,7 +46,7 @@ async function fetchProven(
     const isArchiveReader = hasCode(error, "proof_unavailable", "cannot_sign");
     if (!isArchiveReader) failProof(error);
   });
-  // An older node uses parts of sorted trees, which only an audit compares with the ledger.
+  // Only an audit compares sorted trees with the ledger, so their parts prove too little.
   if (!shown || shown.proof.parts.length > 0) return new Map();
   const { checkpoint } = shown.proof;
   return new Map([...shown.proven].map(([seq, record]) => [seq, { record, checkpoint }]));

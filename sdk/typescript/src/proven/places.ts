@@ -94,7 +94,7 @@ async function fromState(
     const keys = group.map(({ key }) => key);
     let records = state.findAllBefore(keys, before);
     if (!records) {
-      // An older node shows no entries after the state.
+      // The proof does not show every entry from the state up to this place.
       const { result } = await selectAll(
         prover,
         keys,

@@ -2,7 +2,7 @@
 
 import type { ByteString } from "../base/bytes.js";
 import { ServerError, check, hasCode } from "../errors.js";
-import { explainIfTooOld } from "../http/problem.js";
+import { explainMissingRoute } from "../http/problem.js";
 import type { Context, Request, Transport } from "../http/transport.js";
 import {
   MEDIA_TYPE,
@@ -111,7 +111,7 @@ export class StateProver {
       });
     } catch (error) {
       const hasDeclined = error instanceof ServerError && DECLINED.includes(error.status);
-      if (!hasDeclined || hasCode(error, "history_changed")) explainIfTooOld(error);
+      if (!hasDeclined || hasCode(error, "history_changed")) explainMissingRoute(error);
       return new Declined(error);
     }
     // The route of a query declines by responding in JSON.

@@ -13,7 +13,7 @@ import type { Trust } from "./trust.js";
 export const MAX_SUBJECTS_PER_REQUEST = 1000;
 /** The subjects of the largest page must fit. */
 const REMEMBERED = 16_384;
-/** How long a node without the route is not asked again. */
+/** How long a server that blocks the route is not asked again. */
 const NO_ROUTE_MS = 60_000;
 
 /** What is proven about the erasures of a subject. */
@@ -37,7 +37,7 @@ export class Statuses {
     private readonly trust: Trust,
   ) {}
 
-  /** Whether the node is believed to prove many statuses in one request. */
+  /** Whether the server is believed to prove many statuses in one request. */
   get hasRoute(): boolean {
     return Date.now() >= this.lacksRouteUntil;
   }

@@ -135,7 +135,7 @@ export async function sendChecked(
       if (prove && claim.balances) {
         claim.committed = settled.every((op, i) => !op.addition || isCommitted(op, records[i]));
         // This request asked for commitments, so an earlier one has appended records without them.
-        claim.repeated = !claim.committed && !claim.cannotCommit;
+        claim.repeated = !claim.committed;
       }
       for (const { principal, leaf } of records) {
         check(leaf === (portable?.leaf ?? leaf), "the receipt has the proof of another entry");

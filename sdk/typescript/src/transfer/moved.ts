@@ -122,7 +122,7 @@ async function readPrevious(
   });
 }
 
-/** Reports whether the server has no such proofs at all, like an older node or an archive reader. */
+/** Reports whether the server has no such proofs at all, like an archive reader. */
 function isUnsupported(error: unknown): boolean {
   const cause = error instanceof UnprovableError ? error.cause : error;
   return hasCode(cause, "proof_unavailable", "no_route");
