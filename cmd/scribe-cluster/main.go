@@ -52,8 +52,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	f.StringVar(&o.tls.CA, "ca-file", os.Getenv("SCRIBE_CA_FILE"), "PEM `file` of the CA of the nodes' certificates, or SCRIBE_CA_FILE")
 	f.StringVar(&o.tls.Cert, "cert-file", os.Getenv("SCRIBE_CERT_FILE"), "PEM `file` of a client certificate, or SCRIBE_CERT_FILE")
 	f.StringVar(&o.tls.Key, "cert-key-file", os.Getenv("SCRIBE_KEY_FILE"), "PEM `file` of its private key, or SCRIBE_KEY_FILE")
-	f.StringVar(&o.tls.Key, "key-file", o.tls.Key, "the same `file` as -cert-key-file")
-	for _, name := range []string{"ca-file", "cert-file", "cert-key-file", "key-file"} {
+	for _, name := range []string{"ca-file", "cert-file", "cert-key-file"} {
 		f.Lookup(name).DefValue = "" // A path from the environment would make the help too wide.
 	}
 	showsVersion := f.Bool("version", false, "print the version and exit")

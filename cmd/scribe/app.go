@@ -114,7 +114,6 @@ func (a *app) newRootCommand() *cobra.Command {
 	a.addCommands(root)
 	root.PersistentPreRunE = a.prepareCommand
 	root.SetFlagErrorFunc(flagError)
-	root.SetGlobalNormalizationFunc(renameFlag)
 	setUpHelp(root)
 	a.addBuiltins(root)
 	a.addCompletions(root)

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/security/access"
@@ -61,25 +60,13 @@ func protectDashArgs(root *cobra.Command, args []string) []string {
 	return slices.Concat(words[:1], flags, []string{"--"}, words[1:])
 }
 
-// renameFlag returns the present name of a flag, so that its earlier name keeps working.
-func renameFlag(flags *pflag.FlagSet, name string) pflag.NormalizedName {
-	switch {
-	case name == "key-from":
-		name = "access-key-file"
-	case name == "former-key-from":
-		name = "former-access-key-file"
-	case name == "key-file":
-		name = "cert-key-file"
-	case name == "key" && flags.Lookup("verifier-key") != nil: // elsewhere it is the key of an entry
-		name = "verifier-key"
-	}
-	return pflag.NormalizedName(name)
-}
-
 // flagError adds a hint on how to pass an access key, or an argument that looks like a flag.
 func flagError(cmd *cobra.Command, err error) error {
+	unknown := strings.TrimPrefix(err.Error(), "unknown flag: ")
 	switch {
-	case err.Error() == "unknown flag: --key":
+	case unknown == "--key" && cmd.Flags().Lookup("verifier-key") != nil:
+		return &usageError{err.Error() + "; pass a verifier key with --verifier-key, or an access key with --access-key-file"}
+	case unknown == "--key" || unknown == "--key-file" || unknown == "--key-from":
 		return &usageError{err.Error() + accessKeyHint}
 	case hasKeyArg(cmd):
 		return &usageError{err.Error() + " (put -- before a key or value that looks like a flag)"}

@@ -26,7 +26,7 @@ func TestContexts(t *testing.T) {
 	defer prod.Close()
 	dir, otherURL, key := t.TempDir(), c.env[endpointEnv], client.DrawSecret()
 	c.login, c.stdin = filepath.Join(dir, "login.json"), key
-	c.mustRun("context", "add", "prod", prod.Listener.Addr().String(), "--key-from", "-")
+	c.mustRun("context", "add", "prod", prod.Listener.Addr().String(), "--access-key-file", "-")
 	if info, err := os.Stat(filepath.Join(dir, "contexts", "prod.json")); err != nil || info.Mode().Perm() != 0o600 {
 		t.Fatal(info, err)
 	}
@@ -49,7 +49,7 @@ func TestContexts(t *testing.T) {
 		t.Error("the access key was sent to another ledger")
 	}
 	c.stdin = client.DrawSecret()
-	c.mustRun("context", "add", "prod", prod.URL, "--key-from", "-")
+	c.mustRun("context", "add", "prod", prod.URL, "--access-key-file", "-")
 	if c.mustRun("ls", "--endpoint", prod.URL); shown != "Bearer "+c.stdin {
 		t.Error("the context in use kept its old access key")
 	}

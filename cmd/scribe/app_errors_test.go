@@ -68,12 +68,12 @@ func TestKeyAndValueCannotShareStdin(t *testing.T) {
 	l, c := newTestCLI(t)
 	c.stdin = client.DrawSecret()
 	for _, line := range []string{"put a", "put a -", "batch", "import -"} {
-		code, _, stderr := c.run(strings.Fields(line + " --key-from -")...)
+		code, _, stderr := c.run(strings.Fields(line + " --access-key-file -")...)
 		if code != exitUsage || !strings.Contains(stderr, "--access-key-file FILE") || l.last != nil {
 			t.Errorf("%s: exit %d, %s", line, code, stderr)
 		}
 	}
-	c.mustRun("put", "a", "b", "--key-from", "-")
+	c.mustRun("put", "a", "b", "--access-key-file", "-")
 }
 
 func TestMistakesHaveRemedies(t *testing.T) {
@@ -96,8 +96,10 @@ func TestMistakesHaveRemedies(t *testing.T) {
 		{"verify a --key empty", exitFailure, "scribe checkpoint --verifier-key"},
 		{"verify a --key access", exitFailure, accessKeyHint},
 		{"status --key access", exitUsage, accessKeyHint},
+		{"status --key-from access", exitUsage, accessKeyHint},
+		{"get a --key empty", exitUsage, "pass a verifier key with --verifier-key"},
 		{"verify a --key " + secret, exitUsage, accessKeyHint},
-		{"checkpoint --key " + secret, exitUsage, accessKeyHint},
+		{"checkpoint --verifier-key " + secret, exitUsage, accessKeyHint},
 		{"import empty --key=" + secret, exitUsage, accessKeyHint},
 		{"put a @" + secret, exitFailure, "scribe_…"},
 	} {

@@ -40,7 +40,7 @@ func canBeEmpty(cmd *cobra.Command, flag string) bool {
 func checkEmptyFlags(cmd *cobra.Command, args []string) (empty error) {
 	flags := pflag.NewFlagSet(cmd.Name(), pflag.ContinueOnError)
 	flags.SetOutput(io.Discard)
-	flags.SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName { return renameFlag(cmd.Flags(), name) })
+	flags.SetNormalizeFunc(cmd.Flags().GetNormalizeFunc())
 	flags.AddFlagSet(cmd.LocalFlags())
 	flags.AddFlagSet(cmd.InheritedFlags())
 

@@ -58,7 +58,7 @@ func TestEmptyValueIsFoundInEveryForm(t *testing.T) {
 	for _, args := range [][]string{
 		{"put", "a", "-5", "--idempotency-key", ""},
 		{"--endpoint", "", "get", "a"},
-		{"verify", "a", "--key", ""},
+		{"verify", "a", "--verifier-key", ""},
 		{"books", "--accounts", "a/", "--accounts", "", "--records", "t/"},
 	} {
 		if code, _, stderr := cli.run(args...); code != exitUsage || !strings.Contains(stderr, " is empty") {

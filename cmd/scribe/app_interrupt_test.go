@@ -18,8 +18,8 @@ import (
 // TestInterruptEndsWaitForInput sends the signal after the command has opened a pipe that delivers
 // no data.
 func TestInterruptEndsWaitForInput(t *testing.T) {
-	for _, line := range []string{"put a -", "put a", "put a @PIPE", "batch", "batch PIPE", "import -", "import PIPE", "get a --key-from -",
-		"get a --key-from PIPE", "verify a --value -", "verify a --key PIPE", "verify a --policy PIPE"} {
+	for _, line := range []string{"put a -", "put a", "put a @PIPE", "batch", "batch PIPE", "import -", "import PIPE", "get a --access-key-file -",
+		"get a --access-key-file PIPE", "verify a --value -", "verify a --verifier-key PIPE", "verify a --policy PIPE"} {
 		l, c := newTestCLI(t)
 		pipe := filepath.Join(t.TempDir(), "pipe")
 		if err := syscall.Mkfifo(pipe, 0o600); err != nil {

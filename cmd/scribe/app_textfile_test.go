@@ -39,12 +39,12 @@ func TestFilesSavedOnWindows(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			l, c, file := newSignedCLI(t)
 			key := textFile(t, saved(l.key.Verifier()+"\n"))
-			c.mustRun("verify", "a", "--key", key, "--state", textFile(t, saved(l.checkpoint())), "--save", file("proof"))
+			c.mustRun("verify", "a", "--verifier-key", key, "--state", textFile(t, saved(l.checkpoint())), "--save", file("proof"))
 			proof, err := os.ReadFile(file("proof"))
 			if err != nil {
 				t.Fatal(err)
 			}
-			c.mustRun("verify", "--proof", textFile(t, saved(string(proof))), "--key", key, "--policy", textFile(t, saved("quorum none\n")))
+			c.mustRun("verify", "--proof", textFile(t, saved(string(proof))), "--verifier-key", key, "--policy", textFile(t, saved("quorum none\n")))
 		})
 	}
 }
@@ -58,8 +58,8 @@ func TestTruncatedTextStaysTooLong(t *testing.T) {
 func TestPrivateKeyFileIsNotQuoted(t *testing.T) {
 	l, c, _ := newSignedCLI(t)
 	private := textFile(t, l.key.Secret()+"\n")
-	for _, flag := range []string{"--key", "--policy", "--proof"} {
-		code, _, stderr := c.run("verify", "a", "--key", l.key.Verifier(), flag, private)
+	for _, flag := range []string{"--verifier-key", "--policy", "--proof"} {
+		code, _, stderr := c.run("verify", "a", "--verifier-key", l.key.Verifier(), flag, private)
 		if code != exitFailure || !strings.Contains(stderr, "contains a private key") || strings.Contains(stderr, privateKeyMark) {
 			t.Errorf("%s: exit %d, %q", flag, code, stderr)
 		}
@@ -68,7 +68,7 @@ func TestPrivateKeyFileIsNotQuoted(t *testing.T) {
 
 func TestKeyAndPolicyNameOneKey(t *testing.T) {
 	l, c, _ := newSignedCLI(t)
-	c.mustRun("verify", "a", "--key", l.key.Verifier(), "--policy", textFile(t, "log "+l.key.Verifier()+"\nquorum none\n"))
+	c.mustRun("verify", "a", "--verifier-key", l.key.Verifier(), "--policy", textFile(t, "log "+l.key.Verifier()+"\nquorum none\n"))
 }
 
 func TestRotateNamesItsOwnFlag(t *testing.T) {

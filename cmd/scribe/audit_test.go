@@ -104,12 +104,12 @@ func TestAudit(t *testing.T) {
 // TestAuditKey checks that only the given verifier key is trusted.
 func TestAuditKey(t *testing.T) {
 	l, c := newAuditCLI(t)
-	c.mustRun("audit", "--key", l.key.Verifier())
+	c.mustRun("audit", "--verifier-key", l.key.Verifier())
 	other, err := sign.NewKey("ledger.test", rand.NewChaCha8([32]byte{2}))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if code, out, _ := c.run("audit", "--key", other.Verifier()); code != exitCorrupt || !strings.Contains(out, "checkpoint") {
+	if code, out, _ := c.run("audit", "--verifier-key", other.Verifier()); code != exitCorrupt || !strings.Contains(out, "checkpoint") {
 		t.Errorf("exit %d, %q", code, out)
 	}
 	l.key = nil
@@ -125,7 +125,7 @@ func TestAuditRejectsWitnessKey(t *testing.T) {
 	if err := os.WriteFile("policy", []byte("witness own "+key+"\nquorum own\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	code, _, stderr := c.run("audit", "--state", "state", "--cosign", "private", "--policy", "policy", "--key", l.key.Verifier())
+	code, _, stderr := c.run("audit", "--state", "state", "--cosign", "private", "--policy", "policy", "--verifier-key", l.key.Verifier())
 	if code != exitUsage || !strings.Contains(stderr, "is a witness's") {
 		t.Errorf("exit %d, %q", code, stderr)
 	}

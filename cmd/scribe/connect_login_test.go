@@ -22,7 +22,7 @@ func TestLogin(t *testing.T) {
 		t.Error("a failed login was saved")
 	}
 	c.stdin = secret + "\n"
-	if out := c.mustRun("login", url+"/", "--key-from", "-"); strings.Contains(out, secret) || !strings.Contains(out, c.login) {
+	if out := c.mustRun("login", url+"/", "--access-key-file", "-"); strings.Contains(out, secret) || !strings.Contains(out, c.login) {
 		t.Errorf("%q", out)
 	}
 	if info, err := os.Stat(c.login); err != nil || info.Mode().Perm() != 0o600 {

@@ -63,7 +63,7 @@ func TestEndpointOverridesUnreadableLogin(t *testing.T) {
 	_, c := newProtectedServer(t)
 	url, key := c.env[endpointEnv], strings.TrimSpace(c.mustRun("key", "add", "alice", "--role", "admin"))
 	c.stdin = "\ufeff" + key + "\r\n"
-	c.mustRun("login", "--key-from", "-")
+	c.mustRun("login", "--access-key-file", "-")
 	c.mustRun("key", "list")
 	testkit.NoError(t, os.WriteFile(c.login, []byte("{"), 0o600))
 	c.env[keyEnv] = key
@@ -117,8 +117,8 @@ func TestRotationUpdatesLogin(t *testing.T) {
 	_, c := newProtectedServer(t)
 	file := filepath.Join(t.TempDir(), "alice.key")
 	c.mustRun("key", "add", "alice", "--role", "admin", "--to", file)
-	c.mustRun("context", "add", "prod", "--key-from", file)
-	c.mustRun("context", "add", "other", "--key-from", file)
+	c.mustRun("context", "add", "prod", "--access-key-file", file)
+	c.mustRun("context", "add", "other", "--access-key-file", file)
 	delete(c.env, endpointEnv)
 	c.mustRun("context", "use", "prod")
 	c.mustRun("key", "add", "orders", "--role", "writer")

@@ -202,10 +202,11 @@ func TestKeyErrors(t *testing.T) {
 		{"rotate x --overlap 1w", exitUsage, "--overlap"},
 		{"revoke", exitUsage, "arg"},
 		{"new " + taken, exitFailure, "already exists"},
-		{"list --key-from " + loose, exitFailure, "chmod 600"},
-		{"list --key-from " + dir + "/none", exitFailure, "does not exist"},
-		{"list --key-from -", exitFailure, "standard input"},
+		{"list --access-key-file " + loose, exitFailure, "chmod 600"},
+		{"list --access-key-file " + dir + "/none", exitFailure, "does not exist"},
+		{"list --access-key-file -", exitFailure, "standard input"},
 		{"list --key-file " + taken, exitUsage, "--access-key-file"},
+		{"list --cert-key-file " + taken, exitUsage, "--access-key-file"},
 	} {
 		code, out, errs := c.run(append([]string{"key"}, strings.Fields(tc.args)...)...)
 		if code != tc.code || out != "" || !strings.Contains(errs, tc.wantErr) || strings.Contains(errs, "something") {

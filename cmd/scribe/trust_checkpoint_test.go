@@ -28,7 +28,7 @@ func TestCheckpointIsPipeable(t *testing.T) {
 	if out := c.mustRun("checkpoint"); out != l.checkpoint() {
 		t.Errorf("%q", out)
 	}
-	if out := c.mustRun("checkpoint", "--key"); out != l.key.Verifier()+"\n" {
+	if out := c.mustRun("checkpoint", "--verifier-key"); out != l.key.Verifier()+"\n" {
 		t.Errorf("%q", out)
 	}
 	var doc struct {
@@ -39,7 +39,7 @@ func TestCheckpointIsPipeable(t *testing.T) {
 	if err := json.Unmarshal([]byte(c.mustRun("checkpoint", "--json")), &doc); err != nil || doc.Size != 5 || doc.Note != l.checkpoint() {
 		t.Errorf("%+v, %v", doc, err)
 	}
-	if err := json.Unmarshal([]byte(c.mustRun("checkpoint", "--key", "--json")), &doc); err != nil || len(doc.Keys) != 1 {
+	if err := json.Unmarshal([]byte(c.mustRun("checkpoint", "--verifier-key", "--json")), &doc); err != nil || len(doc.Keys) != 1 {
 		t.Errorf("%+v, %v", doc, err)
 	}
 	l.key = nil
@@ -50,17 +50,17 @@ func TestCheckpointIsPipeable(t *testing.T) {
 
 func TestPortableProofOffline(t *testing.T) {
 	l, c, file := newSignedCLI(t)
-	if err := os.WriteFile(file("key"), []byte(c.mustRun("checkpoint", "--key")), 0o600); err != nil {
+	if err := os.WriteFile(file("key"), []byte(c.mustRun("checkpoint", "--verifier-key")), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	out := c.mustRun("verify", "a", "--key", file("key"), "--save", file("a.tlog-proof"), "--save-value", file("value"))
+	out := c.mustRun("verify", "a", "--verifier-key", file("key"), "--save", file("a.tlog-proof"), "--save-value", file("value"))
 	if strings.Contains(out, "not checked") || !strings.Contains(out, "ok    signature   by ledger.test+") ||
 		!strings.Contains(out, "\nverified: entry 4 of a") {
 		t.Errorf("%q", out)
 	}
 
 	c.env[endpointEnv] = "http://127.0.0.1:1" // no server from here on
-	out = c.mustRun("verify", "--proof", file("a.tlog-proof"), "--key", l.key.Verifier(), "--value", "@"+file("value"))
+	out = c.mustRun("verify", "--proof", file("a.tlog-proof"), "--verifier-key", l.key.Verifier(), "--value", "@"+file("value"))
 	for _, want := range []string{"written 1970-01-01T00:00:00.000001Z", "2 bytes hash to", "\nverified: entry 4 of a is in the ledger of 5 entries"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("%q lacks %q", out, want)
@@ -70,7 +70,7 @@ func TestPortableProofOffline(t *testing.T) {
 		Verified, Signed bool
 		Written          struct{ Time string }
 	}
-	out = c.mustRun("verify", "a", "--proof", file("a.tlog-proof"), "--key", file("key"), "--json")
+	out = c.mustRun("verify", "a", "--proof", file("a.tlog-proof"), "--verifier-key", file("key"), "--json")
 	if err := json.Unmarshal([]byte(out), &doc); err != nil || !doc.Verified || !doc.Signed || doc.Written.Time == "" {
 		t.Errorf("%s, %v", out, err)
 	}
@@ -92,24 +92,24 @@ func TestPortableProofOffline(t *testing.T) {
 		code int
 		want string
 	}{
-		{[]string{"--proof", file("forged"), "--key", key}, exitCorrupt, "invalid proof"},
-		{[]string{"--proof", saved, "--key", other.Verifier()}, exitFailure, "NOT verified"},
-		{[]string{"--proof", saved, "--key", key, "--value", "v5"}, exitCorrupt, "value"},
-		{[]string{"b", "--proof", saved, "--key", key}, exitCorrupt, "for key a, not b"},
-		{[]string{"--proof", file("value"), "--key", key}, exitCorrupt, "does not begin with"},
-		{[]string{"--proof", file("none"), "--key", key}, exitFailure, "no such file"},
+		{[]string{"--proof", file("forged"), "--verifier-key", key}, exitCorrupt, "invalid proof"},
+		{[]string{"--proof", saved, "--verifier-key", other.Verifier()}, exitFailure, "NOT verified"},
+		{[]string{"--proof", saved, "--verifier-key", key, "--value", "v5"}, exitCorrupt, "value"},
+		{[]string{"b", "--proof", saved, "--verifier-key", key}, exitCorrupt, "for key a, not b"},
+		{[]string{"--proof", file("value"), "--verifier-key", key}, exitCorrupt, "does not begin with"},
+		{[]string{"--proof", file("none"), "--verifier-key", key}, exitFailure, "no such file"},
 		{[]string{"--proof", saved}, exitUsage, "requires --verifier-key"},
-		{[]string{"--proof", saved, "--key", file("none")}, exitUsage, "scribe checkpoint --verifier-key"},
-		{[]string{"--proof", saved, "--key", file("value")}, exitFailure, "not a verifier key"},
-		{[]string{"--proof", saved, "--key", key, "--state", file("s")}, exitUsage, "state"},
-		{[]string{"--proof", saved, "--key", key, "a", "b"}, exitUsage, "arg"},
+		{[]string{"--proof", saved, "--verifier-key", file("none")}, exitUsage, "scribe checkpoint --verifier-key"},
+		{[]string{"--proof", saved, "--verifier-key", file("value")}, exitFailure, "not a verifier key"},
+		{[]string{"--proof", saved, "--verifier-key", key, "--state", file("s")}, exitUsage, "state"},
+		{[]string{"--proof", saved, "--verifier-key", key, "a", "b"}, exitUsage, "arg"},
 	} {
 		if code, out, stderr := c.run(append([]string{"verify"}, tc.args...)...); code != tc.code || !strings.Contains(stderr, tc.want) ||
 			strings.Contains(out, "verified:") {
 			t.Errorf("%v: exit %d, want %d; %q lacks %q; printed %q", tc.args, code, tc.code, stderr, tc.want, out)
 		}
 	}
-	if _, _, stderr := c.run("verify", "--proof", saved, "--key", l.key.Secret()); strings.Contains(stderr, l.key.Secret()[20:]) || !strings.Contains(stderr, "private") {
+	if _, _, stderr := c.run("verify", "--proof", saved, "--verifier-key", l.key.Secret()); strings.Contains(stderr, l.key.Secret()[20:]) || !strings.Contains(stderr, "private") {
 		t.Errorf("%q", stderr)
 	}
 }
@@ -130,7 +130,7 @@ func TestPolicyOfWitnesses(t *testing.T) {
 	if code, _, stderr := c.run("verify", "a", "--policy", write("bare", "quorum none\n")); code != exitUsage || !strings.Contains(stderr, "--verifier-key") {
 		t.Errorf("exit %d, %q", code, stderr)
 	}
-	c.mustRun("verify", "a", "--policy", file("bare"), "--key", l.key.Verifier())
+	c.mustRun("verify", "a", "--policy", file("bare"), "--verifier-key", l.key.Verifier())
 	if code, _, stderr := c.run("verify", "a", "--policy", write("odd", "quorum nobody\n")); code != exitFailure || !strings.Contains(stderr, "line 1") {
 		t.Errorf("exit %d, %q", code, stderr)
 	}
@@ -150,7 +150,7 @@ func TestServerIsCheckedAgainstKey(t *testing.T) {
 	l, c, file := newSignedCLI(t)
 	key := l.key.Verifier()
 	l.key = nil
-	if code, _, stderr := c.run("verify", "a", "--key", key); code != exitCorrupt || !strings.Contains(stderr, "is unsigned") {
+	if code, _, stderr := c.run("verify", "a", "--verifier-key", key); code != exitCorrupt || !strings.Contains(stderr, "is unsigned") {
 		t.Errorf("nothing is signed: exit %d, %q", code, stderr)
 	}
 	if code, _, stderr := c.run("verify", "a", "--save", file("p")); code != exitFailure || !strings.Contains(stderr, "cannot save the proof") {

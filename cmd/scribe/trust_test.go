@@ -66,11 +66,11 @@ func TestVerifyRemembersLedgers(t *testing.T) {
 
 	l.salt = "rewritten"
 	c.expect(exitFailure, "scribe trust forget", "verify", "a")
-	c.expect(exitCorrupt, "not the one seen before", "verify", "a", "--key", key)
-	c.expect(exitCorrupt, "not the one seen before", "get", "a", "--seq", "0", "--key", key)
+	c.expect(exitCorrupt, "not the one seen before", "verify", "a", "--verifier-key", key)
+	c.expect(exitCorrupt, "not the one seen before", "get", "a", "--seq", "0", "--verifier-key", key)
 	c.intercept(l, "/checkpoint/key", http.StatusNotFound, "no_route") // also a new address
 	c.expect(exitFailure, "did not present its key", "verify", "a")
-	c.expect(exitCorrupt, "not the one seen before", "verify", "a", "--key", key)
+	c.expect(exitCorrupt, "not the one seen before", "verify", "a", "--verifier-key", key)
 
 	c.env[endpointEnv] = address
 	c.expect(exitUsage, "either", "trust", "forget")
@@ -89,13 +89,13 @@ func TestDifferentLedgerAtKnownAddress(t *testing.T) {
 		c.mustRun("verify", "a")
 		c.mustRun("verify", "a", "--state", file("state"))
 		l.key, l.salt = otherKey(t, origin), "fresh"
-		c.expect(exitCorrupt, "not by a trusted key", "verify", "a", "--key", first.Verifier())
+		c.expect(exitCorrupt, "not by a trusted key", "verify", "a", "--verifier-key", first.Verifier())
 		c.expect(exitFailure, "not by a trusted key", "verify", "a", "--state", file("state"))
 		for _, command := range []string{"verify a", "verify a", "verify absent", "verify --prefix a", "evidence --prefix a/ -o -",
 			"statement a", "books --accounts a/ --records t/", "trust accept-loss"} {
 			c.expect(exitFailure, "scribe trust forget "+c.env[endpointEnv], strings.Fields(command)...)
 		}
-		c.expect(exitOK, "", "verify", "a", "--key", l.key.Verifier())
+		c.expect(exitOK, "", "verify", "a", "--verifier-key", l.key.Verifier())
 		c.expect(exitOK, "", "verify", "a")
 		l.key = first // The first ledger is still known.
 		c.expect(exitFailure, "not the one seen before", "verify", "a")
@@ -129,7 +129,7 @@ func TestGeneratedOriginKeepsItsHistoryUnderAnyKey(t *testing.T) {
 	}
 	l.salt = "rewritten"
 	c.expect(exitFailure, "not the one seen before", "verify", "a")
-	c.expect(exitCorrupt, "not the one seen before", "verify", "a", "--key", l.key.Verifier())
+	c.expect(exitCorrupt, "not the one seen before", "verify", "a", "--verifier-key", l.key.Verifier())
 }
 
 func TestRestoredLedgerAtKnownAddress(t *testing.T) {
@@ -140,7 +140,7 @@ func TestRestoredLedgerAtKnownAddress(t *testing.T) {
 	c.expect(exitFailure, "pinned entries are missing", "verify", "a")
 	l.size = 6
 	c.expect(exitOK, "warning", "verify", "a")
-	c.expect(exitOK, "", "verify", "a", "--state", file("state"), "--key", l.key.Verifier())
+	c.expect(exitOK, "", "verify", "a", "--state", file("state"), "--verifier-key", l.key.Verifier())
 	c.expect(exitOK, "", "verify", "a", "--state", file("state"))
 }
 
@@ -173,11 +173,11 @@ func TestUnusableHomeIsAWarning(t *testing.T) {
 func TestPolicyDoesNotReplaceKey(t *testing.T) {
 	l, c := newAuditCLI(t)
 	proof, other := filepath.Join(t.TempDir(), "proof"), otherKey(t, "other.test").Verifier()
-	c.mustRun("verify", "a", "--key", l.key.Verifier(), "--save", proof)
+	c.mustRun("verify", "a", "--verifier-key", l.key.Verifier(), "--save", proof)
 	for _, command := range [][]string{{"verify", "a"}, {"verify", "--proof", proof}, {"audit"}} {
 		both := "log " + other + "\nlog " + l.key.Verifier()
 		for _, tc := range [][2]string{{other, "log " + l.key.Verifier()}, {other, both}, {l.key.Verifier(), "log " + other}} {
-			c.expect(exitCorrupt, "scribe: ", append(command, "--key", tc[0], "--policy", textFile(t, tc[1]+"\nquorum none\n"))...)
+			c.expect(exitCorrupt, "scribe: ", append(command, "--verifier-key", tc[0], "--policy", textFile(t, tc[1]+"\nquorum none\n"))...)
 		}
 	}
 }
@@ -204,11 +204,11 @@ func TestVerifyAndAuditShareState(t *testing.T) {
 func TestWithheldValueIsNoFailedProof(t *testing.T) {
 	l, c, _ := newSignedCLI(t)
 	c.intercept(l, "/v1/kv/a", http.StatusForbidden, "forbidden")
-	if out := c.expect(exitFailure, "--no-value", "verify", "a", "--key", l.key.Verifier()); strings.Contains(out, "FAIL") ||
+	if out := c.expect(exitFailure, "--no-value", "verify", "a", "--verifier-key", l.key.Verifier()); strings.Contains(out, "FAIL") ||
 		strings.Contains(out, "verified") {
 		t.Error(out)
 	}
-	c.expect(exitOK, "", "verify", "a", "--key", l.key.Verifier(), "--no-value")
+	c.expect(exitOK, "", "verify", "a", "--verifier-key", l.key.Verifier(), "--no-value")
 }
 
 func TestVerifyWhileNoMemberCanSign(t *testing.T) {
@@ -229,7 +229,7 @@ func TestVerifyWhileNoMemberCanSign(t *testing.T) {
 		strings.Contains(out, "verified") || strings.Contains(out, "remembered") {
 		t.Error(out)
 	}
-	c.expect(exitCorrupt, "unsigned", "verify", "a", "--key", key)
+	c.expect(exitCorrupt, "unsigned", "verify", "a", "--verifier-key", key)
 	c.expect(exitFailure, "unsigned", "verify", "a", "--state", file("state"))
 	l.salt = "rewritten"
 	c.expect(exitFailure, "not the one seen before", "verify", "a")
@@ -241,7 +241,7 @@ func TestVerifyWhileTheKeyIsUnavailable(t *testing.T) {
 	l, c, _ := newSignedCLI(t)
 	c.intercept(l, "/checkpoint/key", http.StatusServiceUnavailable, "no_signer")
 	c.expect(exitFailure, "no_signer", "verify", "a")
-	c.expect(exitOK, "", "verify", "a", "--key", l.key.Verifier())
+	c.expect(exitOK, "", "verify", "a", "--verifier-key", l.key.Verifier())
 	c.expect(exitOK, "", "verify", "a") // with the remembered key
 	l.salt = "rewritten"
 	c.expect(exitFailure, "not the one seen before", "verify", "a")
@@ -270,7 +270,7 @@ func TestConcurrentCommandsShareState(t *testing.T) {
 		var all sync.WaitGroup
 		for range 12 {
 			all.Go(func() {
-				if code, _, stderr := c.run("verify", "a", "--no-value", "--state", state, "--key", l.key.Verifier()); code != exitOK {
+				if code, _, stderr := c.run("verify", "a", "--no-value", "--state", state, "--verifier-key", l.key.Verifier()); code != exitOK {
 					t.Errorf("exit %d, %s", code, stderr)
 				}
 			})

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
@@ -68,6 +69,7 @@ signs that claim. Without --verifier-key, a ledger's key is trusted on first use
 	referToTopics(cmd, verificationTopic, proofsTopic)
 	vc.cmd = cmd
 	f := cmd.Flags()
+	f.SetNormalizeFunc(acceptSavedPageFlag)
 	f.StringVar(&vc.flags.seq, "seq", "", "verify the version with this `SEQ` instead of the newest")
 	vc.trust = newLedgerTrust(cmd, run)
 	f.StringVar(&vc.flags.value, "value", "", "expected `VALUE` (or - or @FILE) to check instead of the server's")
@@ -367,4 +369,13 @@ func (vc *verifyCmd) printEvidenceJSON(key string, e *client.Evidence, ok bool) 
 		Steps        []jsonStep  `json:"steps"`
 	}{humanize.KeyJSON(key), ok, e.Record.Seq, e.Checkpoint.Size, e.Checkpoint.Root.String(), e.ValueChecked, e.Erased, e.Expired,
 		e.Pinned, e.Signed, e.Segment != nil, newRecordJSON(&e.Record), steps})
+}
+
+// acceptSavedPageFlag makes --key stand for --verifier-key. Saved evidence pages, which cannot change,
+// tell their readers to run scribe verify --proof FILE --key KEYFILE.
+func acceptSavedPageFlag(_ *pflag.FlagSet, name string) pflag.NormalizedName {
+	if name == "key" {
+		return "verifier-key"
+	}
+	return pflag.NormalizedName(name)
 }

@@ -46,9 +46,9 @@ func testProduction(t *testing.T) {
 	}
 
 	node := p.e.folders[0]
-	const asShop = " --key-from /tmp/shop.key"
+	const asShop = " --access-key-file /tmp/shop.key"
 	node.must("scribe key add shop --tenant shop --manage-subjects --to /tmp/shop.key")
-	node.must("scribe add shop/balances/ann 100 --answer-log /tmp/answers.log --key " + p.run("cat ledger.pub") + asShop)
+	node.must("scribe add shop/balances/ann 100 --answer-log /tmp/answers.log --verifier-key " + p.run("cat ledger.pub") + asShop)
 	for _, name := range []string{"ann", "bob", "eve"} {
 		node.must(fmt.Sprintf("scribe put shop/customers/%s %[1]s --subject %[1]s", name) + asShop)
 	}
@@ -138,8 +138,8 @@ func (p *production) audit() string {
 	pod := p.template("deployment/scribe-auditor")
 	cmd := p.clientCommand(p.e, pod, pod.Spec.Containers[0])
 	stop := background(p.T, "auditor", cmd)
-	node, keys := p.e.folders[0], p.run(`echo --key $(cat ledger.pub) --auditor $(cat auditor.pub)`)
-	node.must("scribe evidence --prefix shop/balances/ann --partial-prefix --history --key-from /tmp/shop.key -o /tmp/statement.html " + keys)
+	node, keys := p.e.folders[0], p.run(`echo --verifier-key $(cat ledger.pub) --auditor $(cat auditor.pub)`)
+	node.must("scribe evidence --prefix shop/balances/ann --partial-prefix --history --access-key-file /tmp/shop.key -o /tmp/statement.html " + keys)
 	node.must("scribe verify --proof /tmp/statement.html " + keys)
 	testkit.NoError(p.T, stop(syscall.SIGTERM))
 	return read(p.T, cmd.Stdout.(*os.File).Name())

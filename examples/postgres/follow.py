@@ -106,7 +106,7 @@ def main() -> None:
     parser.add_argument("verifier", type=Path, help="file with the ledger's verifier key")
     parser.add_argument("database", help="connection string of PostgreSQL")
     parser.add_argument("--prefix", default="", help="copy only the keys that start with this")
-    parser.add_argument("--access-key-file", "--key-from", type=Path, help="file with the key")
+    parser.add_argument("--access-key-file", type=Path, help="file with the key")
     parser.add_argument("--ca", help="file with the CA of the nodes' certificates")
     parser.add_argument("--trust", default="follow.trust", help="file for the newest checkpoint")
     args = parser.parse_args()

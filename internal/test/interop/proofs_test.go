@@ -149,7 +149,7 @@ func (l *ledger) testPortable(t *testing.T) {
 	// the longest key, a delete, a local entry, one in memory
 	for i, at := range []int{0, 10_099, 70_001, 99_998} {
 		e, n := l.written[at], l.node(i)
-		verifyAll(e, n.save(t, e.Key, "--seq", fmt.Sprint(e.seq), "--key", l.key.public))
+		verifyAll(e, n.save(t, e.Key, "--seq", fmt.Sprint(e.seq), "--verifier-key", l.key.public))
 
 		signed := n.get(t, nil, "/checkpoint")
 		checkpoint, _, err := torchwood.VerifyCheckpoint(signed, l.key.signed)
@@ -159,7 +159,7 @@ func (l *ledger) testPortable(t *testing.T) {
 		path, err := tlog.ProveRecord(checkpoint.N, e.seq, torchwood.TileHashReaderWithContext(t.Context(), checkpoint.Tree, tiles))
 		testkit.NoError(t, err)
 		file := writeFile(t, string(torchwood.FormatProofWithExtraData(e.seq, l.records[e.seq], path, signed)))
-		run(t, 0, "scribe", "verify", e.Key, "--proof", file, "--key", l.key.public)
-		run(t, 1, "scribe", "verify", e.Key, "--proof", file, "--key", other.public)
+		run(t, 0, "scribe", "verify", e.Key, "--proof", file, "--verifier-key", l.key.public)
+		run(t, 1, "scribe", "verify", e.Key, "--proof", file, "--verifier-key", other.public)
 	}
 }

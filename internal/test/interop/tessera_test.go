@@ -22,7 +22,7 @@ import (
 func (l *ledger) testTesseraFsck(t *testing.T) {
 	// The program always exits with 0, so check its output.
 	const passed, failed = "Successfully fsck'd log with size ", "fsck failed"
-	keyFile := writeFile(t, run(t, 0, "scribe", "checkpoint", "--key", "--endpoint", l.node(0).url))
+	keyFile := writeFile(t, run(t, 0, "scribe", "checkpoint", "--verifier-key", "--endpoint", l.node(0).url))
 	fsck := func(url string) string {
 		return run(t, 0, "interop/fsck", "-ui=false", "-N=2", "-public_key", keyFile, "-storage_url", url)
 	}

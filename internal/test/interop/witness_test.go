@@ -54,7 +54,7 @@ func TestWitnessesFailOpen(t *testing.T) {
 	t.Log("checkpoints are published without a witness that is down")
 	south.kill()
 	c.awaitCheckpoint(t, c.node(1).put(t, "greeting", "alone").Seq, northAlone)
-	if _, err := verifyPortable(both, c.node(2).save(t, "greeting", "--key", key.public)); err == nil {
+	if _, err := verifyPortable(both, c.node(2).save(t, "greeting", "--verifier-key", key.public)); err == nil {
 		t.Error("torchwood finds the cosignature of a witness that is down")
 	}
 	run(t, 1, "scribe", "verify", "greeting", "--policy", file, "--endpoint", c.node(2).url)

@@ -13,9 +13,9 @@ import (
 // result's address serves the auditor's metrics.
 func startAuditor(t *testing.T, of *e2e.Peer, keyFile string, flags ...string) *e2e.Process {
 	of.AwaitSigned()
-	e2e.SaveText(t, keyFile, of.CLI(0, "checkpoint", "--key"))
+	e2e.SaveText(t, keyFile, of.CLI(0, "checkpoint", "--verifier-key"))
 	addr := e2e.FreePorts(t, 1)[0]
-	args := []string{"audit", "--endpoint", of.Addr, "--key", keyFile, "--state", keyFile + ".audit", "--follow", "1s", "--metrics", addr}
+	args := []string{"audit", "--endpoint", of.Addr, "--verifier-key", keyFile, "--state", keyFile + ".audit", "--follow", "1s", "--metrics", addr}
 	return startAuxiliary(t, addr, filepath.Join(e2e.BinDir(), "scribe"), append(args, flags...)...)
 }
 

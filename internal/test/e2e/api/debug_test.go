@@ -42,7 +42,7 @@ tier.s3 = {access_key_id = "planted-id", secret_access_key_file = "DIR/s3.secret
 	s := e2e.Launch(t, e2e.Options{Dir: dir + "/data", Env: append(e2e.SmallFiles(), env...), Args: []string{"--config", dir + "/scribe.toml", "--listen", ports[0]}})
 	s.AwaitLine("  API      https://")
 	local := []string{"--config", dir + "/scribe.toml", "--ca-file", dir + "/certs/ca.pem"}
-	with := func(key string) []string { return append([]string{"--key-from", dir + "/" + key}, local...) }
+	with := func(key string) []string { return append([]string{"--access-key-file", dir + "/" + key}, local...) }
 	e2e.AwaitDiagnosis(t, "", with("admin.key")...)
 	sh(`export SCRIBE_KEY_FROM=admin.key; scribe key add op --role operator --to op.key; scribe key add r --role reader --to reader.key
 		scribe put planted-name planted-value; scribe seal; scribe get planted-name
@@ -81,7 +81,7 @@ tier.s3 = {access_key_id = "planted-id", secret_access_key_file = "DIR/s3.secret
 	search(map[string]string{"node-1/log.txt": "traceparent=[redacted]", "node-1/config.toml": `secret_access_key = "[redacted]"`,
 		"node-1/metrics.txt": "scribe_debug_log_dropped_lines_total", "node-1/status.json": "leader", "node-1/goroutines.txt": "main.",
 		"node-1/heap.pprof": "inuse_space", "node-1/cpu.pprof": "nanoseconds", "missing.txt": ports[1]},
-		"--endpoint", ports[0]+","+ports[1], "--ca-file", local[3], "--key-from", dir+"/op.key")
+		"--endpoint", ports[0]+","+ports[1], "--ca-file", local[3], "--access-key-file", dir+"/op.key")
 	search(map[string]string{"missing.txt": "role is insufficient", "node-1/health.json": "ok"}, with("reader.key")...)
 	s.Stop()
 	if log, err := os.ReadFile(dir + "/node.log"); !bytes.Contains(log, []byte("planted-s3")) {

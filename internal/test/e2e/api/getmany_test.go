@@ -30,7 +30,7 @@ func TestGetManyFromColdSegmentsAndArchives(t *testing.T) {
 		if err != nil || string(got.Values[1].Data) != large || string(got.Values[2].Data) != "old" {
 			t.Errorf("values that need several responses: %v", err)
 		}
-		code, out, stderr := e2e.Run(t, nil, "scribe", "get", "--many", "a/gone", "a/1", "--json", "--endpoint", s.URL(""), "--key", key)
+		code, out, stderr := e2e.Run(t, nil, "scribe", "get", "--many", "a/gone", "a/1", "--json", "--endpoint", s.URL(""), "--verifier-key", key)
 		if code != 0 || !strings.Contains(out, `"entries":[null,{`) || !strings.Contains(out, `"value":"new"`) {
 			t.Errorf("scribe get --many: %s%s", out, stderr)
 		}

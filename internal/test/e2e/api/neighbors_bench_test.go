@@ -89,7 +89,7 @@ func startNeighbors(b *testing.B) *neighbors {
 	for _, tenant := range []string{"shop", "bulk"} {
 		n.scribe(b, n.urls, "key", "add", tenant, "--tenant", tenant, "--to", n.File(tenant+".key"))
 	}
-	n.verifier = n.scribe(b, n.urls, "checkpoint", "--key")
+	n.verifier = n.scribe(b, n.urls, "checkpoint", "--verifier-key")
 	n.fill(b, "shop", "orders", shopOrders, 100)
 	n.fill(b, "bulk", "scans", bulkScans, 8<<10)
 	n.fill(b, "bulk", "documents", bulkDocuments, 1<<20)

@@ -18,7 +18,7 @@ func TestCLIShowsExpiriesAndHolds(t *testing.T) {
 			t.Errorf("%s: exit status %d, want %d and %q\n%s", line, code, wantCode, want, out)
 		}
 	}
-	s.MustRun(`scribe checkpoint --key > ledger.key
+	s.MustRun(`scribe checkpoint --verifier-key > ledger.key
 		scribe put p/1 old --subject ada; scribe put p/2 v --subject bob; scribe put q/1 v --subject cy
 		scribe subject show ada --json | sed 's/"erased_through":0/"erased_through":1048574/' > list.ndjson
 		scribe subject show bob --json | sed 's/"erased_through":0/"erased_through":1/' >> list.ndjson
@@ -30,7 +30,7 @@ func TestCLIShowsExpiriesAndHolds(t *testing.T) {
 		"yes   never\nno    through generation 1\nno    never; older values have expired through generation 1048574")
 	s.MustRun(`scribe put p/3 new --subject ada`)
 
-	for _, trust := range []string{"", " --key ledger.key"} {
+	for _, trust := range []string{"", " --verifier-key ledger.key"} {
 		const ops = ` | awk '{printf "%s,", $3}'`
 		check(`scribe get p/1`+trust, 3, "has expired")
 		check(`scribe get --many p/1 --json`+trust, 0, `"expired":true`)
@@ -39,15 +39,15 @@ func TestCLIShowsExpiriesAndHolds(t *testing.T) {
 		check(`scribe watch p/ --from 0 --limit 3 --erasures`+trust+ops, 0, "erased,erasure,put,")
 		check(`scribe watch p/ --from 0 --limit 3 --expiries`+trust+ops, 0, "erased,expiry,put,")
 	}
-	check(`scribe verify p/1 --key ledger.key`, 0, "records the expiry")
-	check(`scribe evidence --prefix p/ -o p.json; scribe verify --proof p.json --key ledger.key`, 0, "1 proven to be erased and 1 to have expired")
+	check(`scribe verify p/1 --verifier-key ledger.key`, 0, "records the expiry")
+	check(`scribe evidence --prefix p/ -o p.json; scribe verify --proof p.json --verifier-key ledger.key`, 0, "1 proven to be erased and 1 to have expired")
 	check(`scribe subject show ada`, 0, "erased  never; older values have expired")
 	check(`scribe subject receipt ada --require-erasure=false -o receipt.json`, 0, "expired: ")
-	check(`scribe verify --proof receipt.json --key ledger.key --require-erasure=false`, 0, "the subject was not erased")
-	check(`scribe verify --proof receipt.json --key ledger.key`, 5, "expired: the ledger records")
+	check(`scribe verify --proof receipt.json --verifier-key ledger.key --require-erasure=false`, 0, "the subject was not erased")
+	check(`scribe verify --proof receipt.json --verifier-key ledger.key`, 5, "expired: the ledger records")
 	check(`scribe subject receipt ada -o none.json`, 3, "expired: the ledger records")
 	s.MustRun(`test ! -e none.json`)
-	const verifyErasure = `scribe verify --require-erasure --key ledger.key `
+	const verifyErasure = `scribe verify --require-erasure --verifier-key ledger.key `
 	check(verifyErasure+`--proof receipt.json`, 5, "the subject was not erased")
 	check(verifyErasure+`--proof p.json`, 2, "applies only to")
 	check(verifyErasure+`p/1`, 2, "applies only to")

@@ -110,11 +110,11 @@ func TestImportWithAccessKeys(t *testing.T) {
 	keys := e2e.Protect(t, d.Process)
 	keys.Add("shop", "--role", "writer", "--prefix", "orders/")
 	keys.Add("check", "--role", "auditor")
-	shop := " --key-from " + keys.File("shop")
+	shop := " --access-key-file " + keys.File("shop")
 	d.WantOutput(e2e.ImportOrders+shop, "3 added")
 	d.WantOutput(e2e.ImportOrders+shop, "3 unchanged")
 	d.WantOutput("! "+e2e.ImportOrders+shop+" --prefix other/", "forbidden")
-	d.WantOutput("! scribe export --key-from "+keys.File("check"), "a role that can read values")
+	d.WantOutput("! scribe export --access-key-file "+keys.File("check"), "a role that can read values")
 	if out := keys.MustRun("export"); strings.Count(out, `{"key":`) != 3 {
 		t.Errorf("the export of an admin: %s", out)
 	}

@@ -12,7 +12,7 @@ func TestCLIQueries(t *testing.T) {
 	t.Parallel()
 	s := e2e.NewSample(t)
 	s.MustRun(`echo '{"op":"put","key":"p/a+b","json":{"n": 5}} {"op":"put","key":"p/a+b","json":{"n": 10.50}}
-		{"op":"put","key":"p/a b","json":{"n":7,"tags":["x"]}}' | scribe batch; scribe checkpoint --key > ledger.key`)
+		{"op":"put","key":"p/a b","json":{"n":7,"tags":["x"]}}' | scribe batch; scribe checkpoint --verifier-key > ledger.key`)
 	check := func(line string, wantCode int, want string) {
 		t.Helper()
 		if code, out := s.Try(line); code != wantCode || !strings.Contains(out, want) {
@@ -20,7 +20,7 @@ func TestCLIQueries(t *testing.T) {
 		}
 	}
 	const count = ` | wc -l | sed 's/.*/<&>/; s/ //g'`
-	for _, trust := range []string{"", ` --key "$(cat ledger.key)"`} {
+	for _, trust := range []string{"", ` --verifier-key "$(cat ledger.key)"`} {
 		check(`scribe history p/a+b --from-time 2001-03-01 --to-time 2001-04-01`+trust+count, 0, "<0>")
 		check(`scribe history p/a+b --from-time 2001-03-01 --filter 'n < 10'`+trust+count, 0, "<1>")
 		check(`scribe range p/ --filter 'n > 1' --filter 'n == 10.5 or n == 0'`+trust+count, 0, "<1>")

@@ -45,7 +45,7 @@ func TestTreesInACluster(t *testing.T) {
 	follower.WriteAndProve(key, "h/", 5)
 	follower.Seal()
 	follower.Stop()
-	for _, args := range [][]string{{"fsck", follower.Dir}, {"audit", "--key", key, "--data-dir", follower.Dir}} {
+	for _, args := range [][]string{{"fsck", follower.Dir}, {"audit", "--verifier-key", key, "--data-dir", follower.Dir}} {
 		if code, out, stderr := e2e.Run(t, nil, "scribe", args...); code != 0 {
 			t.Errorf("%q: exit %d, %s%s", args, code, out, stderr)
 		}
@@ -63,10 +63,10 @@ func TestTreesInABackup(t *testing.T) {
 	s.WriteAndProve(key, "b/", 9)
 	place, dir := e2e.TestBucket{URL: t.TempDir()}, t.TempDir()
 	place.Restore(t, dir, place.RunJSON(t, "backup", place.URL, "--endpoint", s.URL("")))
-	place.WantExit(t, 0, "", "audit", "--key", key, "--endpoint", s.URL(""))
-	place.WantExit(t, 0, "", "audit", "--key", key, "--bucket", place.URL)
+	place.WantExit(t, 0, "", "audit", "--verifier-key", key, "--endpoint", s.URL(""))
+	place.WantExit(t, 0, "", "audit", "--verifier-key", key, "--bucket", place.URL)
 	place.WantExit(t, 0, "", "fsck", "--bucket", place.URL)
-	place.WantExit(t, 0, "", "verify", "a/8", "--latest", "--key", key, "--bucket", place.URL)
+	place.WantExit(t, 0, "", "verify", "a/8", "--latest", "--verifier-key", key, "--bucket", place.URL)
 
 	r := e2e.Start(t, e2e.Options{Dir: dir})
 	r.Get("/v1/kv/b/8").WantBody("v")

@@ -116,7 +116,7 @@ func TestBackupPage(t *testing.T) {
 	d.shell("rehearsal", lines[:2]...)
 	rehearsal := d.launch("rehearsal", lines[2], 1)
 	d.awaitReady("10.1.0.1")
-	d.shell("rehearsal", append(lines[3:], "scribe get people/1", "test $(scribe index query city --eq Oslo --key restored.pub | grep -c orders/) = 20",
+	d.shell("rehearsal", append(lines[3:], "scribe get people/1", "test $(scribe index query city --eq Oslo --verifier-key restored.pub | grep -c orders/) = 20",
 		"scribe erase person-1 --yes")...)
 	if out, err := d.command("rehearsal", nightly...).CombinedOutput(); err == nil || !strings.Contains(string(out), "--take-over") {
 		t.Fatalf("production's job against the rehearsal: %v\n%s", err, out)

@@ -70,7 +70,7 @@ func TestSamplePages(t *testing.T) {
 		"docs/operations/erasure.md":         "scribe put a 1 --subject ann; scribe put b 2 --subject ben; scribe erase ann --yes",
 		"docs/guides/expiry.md":              "scribe key add admin --role admin --to admin-access.key",
 		"docs/guides/tenants.md":             "scribe key add admin --role admin --to admin-access.key",
-		"docs/guides/witnesses.md":           "scribe checkpoint --key > ledger.pub; umask 077; echo 'quorum none' > witnesses.policy",
+		"docs/guides/witnesses.md":           "scribe checkpoint --verifier-key > ledger.pub; umask 077; echo 'quorum none' > witnesses.policy",
 	}
 	for page, blocks := range e2e.ShellBlocks(t) {
 		if blocks = slices.DeleteFunc(blocks, func(b e2e.ShellBlock) bool { return b.Test != "sample" }); len(blocks) == 0 {
@@ -118,5 +118,5 @@ func TestLastCheckpointPage(t *testing.T) {
 	s.MustRun("scribe recover --yes " + s.Dir)
 	s.Process = e2e.Start(t, e2e.Options{Cwd: s.Work, Dir: s.Dir, Args: strings.Fields(e2e.Commands(t, "docs/guides/signing.md", "last-checkpoint")[0])[1:]})
 	s.Env = append(s.Env, "SCRIBE_ENDPOINT="+s.URL(""))
-	s.MustRun("scribe put k w; scribe verify k --key " + key)
+	s.MustRun("scribe put k w; scribe verify k --verifier-key " + key)
 }

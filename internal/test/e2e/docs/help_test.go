@@ -97,7 +97,7 @@ func prepare(s *e2e.Sample, command string) {
 	case "context use", "context remove", "context list":
 		s.MustRun("scribe context add local")
 	case "key list", "key rotate", "key revoke":
-		s.MustRun("scribe key add alice --role admin --to alice-access.key; scribe login --key-from alice-access.key; scribe key add orders --role writer")
+		s.MustRun("scribe key add alice --role admin --to alice-access.key; scribe login --access-key-file alice-access.key; scribe key add orders --role writer")
 	case "index list", "index status", "index query", "index rebuild", "index drop":
 		s.MustRun(`scribe put transfers/1 '{"customer":{"id":42}}'; scribe index add by-customer --field customer.id`)
 	case "trust", "trust show", "trust forget", "trust accept-loss":

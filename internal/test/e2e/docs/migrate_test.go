@@ -30,7 +30,7 @@ func TestMigrationPage(t *testing.T) {
 	defer etcd.Close()
 	d := e2e.NewWorkspace(t)
 	d.WantOutput("mkdir journal-export; echo '" + block + "' > journal-export/S.1-1.json; " +
-		"scribe key add root --role admin --to root.key; scribe key add mover --key-from root.key --role writer " +
+		"scribe key add root --role admin --to root.key; scribe key add mover --access-key-file root.key --role writer " +
 		"--prefix etcd/ --prefix qldb/ --prefix migrations/etcd/ --prefix migrations/qldb/ --to mover.key")
 	const asMover = "export SCRIBE_KEY_FROM=mover.key; "
 	for _, b := range e2e.ShellBlocks(t)["docs/guides/migrate.md"] {

@@ -29,7 +29,7 @@ func TestProductionPage(t *testing.T) {
 	script := `
 ledger_size() { curl -fsS --cacert certs/ca.pem -H "Authorization: Bearer $(cat admin-access.key)" "https://${HOST[1]}:8001/checkpoint?current=1" | sed -n 2p; }
 before=$(ledger_size)
-for read in 'get shop/balances/ann' 'history shop/customers/ann' 'range shop/'; do scribe $read --key-from shop-access.key --key ledger.pub; done
+for read in 'get shop/balances/ann' 'history shop/customers/ann' 'range shop/'; do scribe $read --access-key-file shop-access.key --verifier-key ledger.pub; done
 echo "the tenant's reads appended $(($(ledger_size) - $before)) entries"`
 	wanted := []string{"reads appended 0 entries", "balance 100", "Eve Park", "Ann Lee", "Nodes that answered: 3 of 3"}
 	if *python != "" {

@@ -21,15 +21,15 @@ var stores = flag.String("stores", s3test.VersityGW, "the S3 servers for TestSto
 // afterProduction continues the customers page. It erases two subjects, archives and backs up a segment
 // that is larger than a part, restores that backup, and reads evicted segments.
 const afterProduction = `
-scribe put shop/customers/bob 'Bob Ray' --subject customer-2 --key-from shop-access.key
-scribe backup $BACKUP --key-from backup-access.key
+scribe put shop/customers/bob 'Bob Ray' --subject customer-2 --access-key-file shop-access.key
+scribe backup $BACKUP --access-key-file backup-access.key
 head -c 9000000 /dev/urandom > large
 scribe put shop/large < large
 scribe erase employee-1 --yes
-scribe erase customer-1 --yes --key-from shop-access.key
+scribe erase customer-1 --yes --access-key-file shop-access.key
 scribe seal
 scribe tier
-scribe backup $BACKUP --key-from backup-access.key --prune-after 1s
+scribe backup $BACKUP --access-key-file backup-access.key --prune-after 1s
 scribe fsck --bucket $BACKUP
 scribe fsck --bucket s3://$ARCHIVE/prod/payments/archive
 scribe tier copy s3://$ARCHIVE/prod/payments/archive s3://$KEYS/prod/copy

@@ -124,7 +124,7 @@ func writeAndVerify(s *e2e.Process, key, verifier string) {
 	s.T.Helper()
 	s.Put(key, "1")
 	s.AwaitSigned()
-	s.CLI(0, "verify", key, "--key", verifier)
+	s.CLI(0, "verify", key, "--verifier-key", verifier)
 }
 
 func reload(nodes ...*e2e.Peer) {

@@ -114,7 +114,7 @@ func TestRecoveryWaitsForKeyService(t *testing.T) {
 	service.start()
 	awaitHealth(p.Process, healthy)
 	p.AwaitSigned()
-	p.CLI(0, "verify", "during", "--key", verifier)
+	p.CLI(0, "verify", "during", "--verifier-key", verifier)
 }
 
 func TestRecoveryWithLostMasterKey(t *testing.T) {
@@ -130,8 +130,8 @@ func TestRecoveryWithLostMasterKey(t *testing.T) {
 	p.Start()
 	p.C.AwaitReady(p)
 	p.Put("after", "2")
-	p.CLI(0, "verify", "before", "--key", p.VerifierKeys()[0])
-	p.CLI(1, "verify", "before", "--key", verifier)
+	p.CLI(0, "verify", "before", "--verifier-key", p.VerifierKeys()[0])
+	p.CLI(1, "verify", "before", "--verifier-key", verifier)
 }
 
 // TestLeaderWaitsForLockedMember lets a new member, which has a master key but not the former signing

@@ -62,7 +62,7 @@ func TestFailbackOfAProtectedLedger(t *testing.T) {
 	us.Start()
 	untilOK(t, atUS, "reconcile")
 
-	asCarol, former := at(us, "carol"), " --former-key-from "+in("alice")
+	asCarol, former := at(us, "carol"), " --former-access-key-file "+in("alice")
 	e2e.WantOutput(t, asCarol, 0, "reconcile", `put "2" by bob`)
 	e2e.WantOutput(t, at(us, "bob"), 1, "region tail https://"+eu.Addr+" tail", "401")
 	e2e.WantOutput(t, asCarol, 0, "reconcile"+former, `put "2" by bob`, `put "3" by alice`, "is NOT in effect here: delete scribe/audit/keys/bob")

@@ -79,11 +79,11 @@ func TestReplicaProvesItselfWithoutTheLeader(t *testing.T) {
 	if err := os.WriteFile(file, proof, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if code, _, stderr := e2e.Run(t, nil, "scribe", "verify", "--proof", file, "--key", key, "--value", "new"); code != 0 {
+	if code, _, stderr := e2e.Run(t, nil, "scribe", "verify", "--proof", file, "--verifier-key", key, "--value", "new"); code != 0 {
 		t.Errorf("X-Scribe-Proof: %s", stderr)
 	}
 	checkProvenAccounts(t, e2e.VerifyingClient(t, us.URL(""), key, client.Options{}))
-	if _, out, stderr := e2e.Run(t, nil, "scribe", "get", "a/1", "--endpoint", us.URL(""), "--key", key, "--max-staleness", "1h"); out != "new" {
+	if _, out, stderr := e2e.Run(t, nil, "scribe", "get", "a/1", "--endpoint", us.URL(""), "--verifier-key", key, "--max-staleness", "1h"); out != "new" {
 		t.Errorf("scribe get: %s%s", out, stderr)
 	}
 	if a, err := us.Try(e2e.QuickClient, "GET", "/health", nil); err != nil || !strings.Contains(string(a.Body), `"staleness_seconds":`) {
@@ -136,7 +136,7 @@ func TestMaxStalenessWithoutRegions(t *testing.T) {
 	if err != nil || !v.NewestAt.IsZero() {
 		t.Errorf("%+v, %v", v, err)
 	}
-	code, _, stderr := e2e.Run(t, nil, "scribe", "get", "k", "--endpoint", n.URL(""), "--key", n.VerifierKey(), "--max-staleness", "1h")
+	code, _, stderr := e2e.Run(t, nil, "scribe", "get", "k", "--endpoint", n.URL(""), "--verifier-key", n.VerifierKey(), "--max-staleness", "1h")
 	if code == 0 || !strings.Contains(stderr, "node.region") {
 		t.Errorf("exit %d: %s", code, stderr)
 	}

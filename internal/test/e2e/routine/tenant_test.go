@@ -46,7 +46,7 @@ func (s *stream) key(n int64) string { return fmt.Sprintf("shop/%s/%08d", s.name
 
 func startTenant(p *production) *tenant {
 	p.mustRun("admin", "key", "add", "shop", "--tenant", "shop", "--manage-subjects", "--to", p.File("shop.key"))
-	verifier := p.mustRun("admin", "checkpoint", "--key")
+	verifier := p.mustRun("admin", "checkpoint", "--verifier-key")
 	testkit.NoError(p.t, os.WriteFile(p.File("ledger.key"), []byte(verifier), 0o600))
 	trust := p.HTTP.Transport.(*http.Transport).TLSClientConfig.Clone()
 	c, err := client.New([]string{p.URL(1), p.URL(2), p.URL(3), p.URL(4)}, client.Options{TLS: trust, Key: p.Secret("shop"),
@@ -97,7 +97,7 @@ func (n *tenant) attempt(s *stream) {
 	if s.isUpgraded {
 		err = s.write(ctx, i)
 		isViolation = client.Refused(err)
-	} else if status, out := n.runIn(*e2e.Older, "shop", append(s.command(i), "--idempotency-key", s.key(i), "--key", n.File("ledger.key"))...); status != 0 {
+	} else if status, out := n.runIn(*e2e.Older, "shop", append(s.command(i), "--idempotency-key", s.key(i), "--verifier-key", n.File("ledger.key"))...); status != 0 {
 		err, isViolation = errors.New(out), status == 5
 	}
 	if err == nil {

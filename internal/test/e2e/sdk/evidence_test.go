@@ -49,7 +49,7 @@ func sdkEvidence(t *testing.T) {
 			path := filepath.Join(dir, fmt.Sprintf("%s-%d.html", d.name, i))
 			d.wantRead(ledger.entries(t), r.with("path", path))
 			pages[path] = r.correctResult(ledger.entries(t))
-			node.CLI(0, "verify", "--proof", path, "--key", keyFile)
+			node.CLI(0, "verify", "--proof", path, "--verifier-key", keyFile)
 		}
 	})
 	checkPages := func(t *testing.T, d *driver) {

@@ -143,7 +143,7 @@ func sdkTrustFile(t *testing.T) {
 	}
 	node.Put("k", "v")
 	node.AwaitSigned()
-	node.CLI(0, "audit", "--key", keyFile, "--state", shared)
+	node.CLI(0, "audit", "--verifier-key", keyFile, "--state", shared)
 	audit := loadTrust(t, shared).Audit
 	forEachLanguage(t, func(t *testing.T, d *driver) {
 		s, created := newSession(t, d, node, ledger), filepath.Join(t.TempDir(), "new.trust")
@@ -184,7 +184,7 @@ func sdkTrustFile(t *testing.T) {
 			t.Error("the client accepts an empty trust file")
 		}
 	})
-	node.CLI(0, "audit", "--key", keyFile, "--state", shared)
+	node.CLI(0, "audit", "--verifier-key", keyFile, "--state", shared)
 }
 
 // checkWaitsForLock checks that a read under a new checkpoint returns only after another process

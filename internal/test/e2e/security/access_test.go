@@ -184,7 +184,7 @@ func TestCertificateAsAccessKey(t *testing.T) {
 	if code, printed := as("orders", "put", "orders/1", "x"); code != 1 || !strings.Contains(printed, "unauthenticated") {
 		t.Errorf("before there is a key: %d, %s", code, printed)
 	}
-	if code, printed := as("orders", "key", "add", "orders", "--role", "writer", "--prefix", "orders/", "--certificate", "--key-from", admin); code != 0 {
+	if code, printed := as("orders", "key", "add", "orders", "--role", "writer", "--prefix", "orders/", "--certificate", "--access-key-file", admin); code != 0 {
 		t.Fatal(printed)
 	}
 	for name, want := range map[string]string{"orders orders/1": "", "orders other/1": "forbidden", "stranger orders/1": "unauthenticated"} {

@@ -42,7 +42,7 @@ func TestAuditOfKeptAnswers(t *testing.T) {
 	keys.MustRun("audit", "keygen", "test", "--to", keys.File("auditor"))
 	run := func(status int, wanted ...string) {
 		t.Helper()
-		code, out, stderr := e2e.Run(t, nil, "scribe", "audit", "--endpoint", n.URL(""), "--key-from", keys.File("alice"), "--key", verifier,
+		code, out, stderr := e2e.Run(t, nil, "scribe", "audit", "--endpoint", n.URL(""), "--access-key-file", keys.File("alice"), "--verifier-key", verifier,
 			"--state", state, "--answers", logs, "--cosign", keys.File("auditor"))
 		if code != status || strings.Contains(out, "confirmed ") != (status != 5) ||
 			slices.ContainsFunc(wanted, func(text string) bool { return !strings.Contains(out+stderr, text) }) {

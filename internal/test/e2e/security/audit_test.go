@@ -40,17 +40,17 @@ func TestAudit(t *testing.T) {
 	n.Put("large", string(e2e.Noise(70<<10, "audit")))
 	n.Del("large")
 	write("account/42", "balance 100 EUR")
-	key := strings.TrimSpace(cli(0, "", "checkpoint", "--key"))
-	server := []string{"audit", "--key", key, "--state", state}
-	archived := []string{"audit", "--key", key, "--state", state + ".bucket", "--bucket", bucket}
+	key := strings.TrimSpace(cli(0, "", "checkpoint", "--verifier-key"))
+	server := []string{"audit", "--verifier-key", key, "--state", state}
+	archived := []string{"audit", "--verifier-key", key, "--state", state + ".bucket", "--bucket", bucket}
 	cli(0, "all holds", server...)
 	cli(0, "key      account/42", "tamper-demo", "account/42")
 
 	n.Stop()
-	cli(0, "all holds", "audit", "--key", key, "--data-dir", o.Dir)
+	cli(0, "all holds", "audit", "--verifier-key", key, "--data-dir", o.Dir)
 	undo := e2e.ForgeValue(t, o.Dir, "account/42")
 	const place = "entry    2\n  key      account/42"
-	cli(5, place, "audit", "--key", key, "--data-dir", o.Dir)
+	cli(5, place, "audit", "--verifier-key", key, "--data-dir", o.Dir)
 	undo()
 
 	n = e2e.Start(t, o)
@@ -72,9 +72,9 @@ func TestAudit(t *testing.T) {
 	n.Seal()
 	n.Publish()
 	write("lost", "by the restore")
-	cli(1, "--no-values", "audit", "--key-from", keys.File("eve"))
-	cli(0, "values were not checked", "audit", "--key-from", keys.File("eve"), "--no-values", "--state", state, "--all")
-	cli(1, "requires an access key that covers the whole ledger", "audit", "--key-from", keys.File("part"))
+	cli(1, "--no-values", "audit", "--access-key-file", keys.File("eve"))
+	cli(0, "values were not checked", "audit", "--access-key-file", keys.File("eve"), "--no-values", "--state", state, "--all")
+	cli(1, "requires an access key that covers the whole ledger", "audit", "--access-key-file", keys.File("part"))
 	cli(1, "the source is lagging", "audit", "--state", state, "--bucket", bucket)
 	n.Kill() // a clean stop would publish
 
@@ -84,7 +84,7 @@ func TestAudit(t *testing.T) {
 	n.Publish()
 	cli(1, "restored", server...)
 	cli(1, "restored", archived...)
-	server[2] = strings.TrimSpace(cli(0, "", "checkpoint", "--key"))
+	server[2] = strings.TrimSpace(cli(0, "", "checkpoint", "--verifier-key"))
 	archived[2] = server[2]
 	cli(1, "scribe trust accept-loss", server...) // the auditor has seen entries that the restore lost
 	if out := cli(0, "all holds", archived...); !strings.Contains(out, "after a restore") {

@@ -24,7 +24,7 @@ func TestVerifyNewest(t *testing.T) {
 		return ""
 	})
 	key := strings.TrimSpace(string(n.Get("/checkpoint/key").WantStatus(200).Body))
-	against := []string{"verify", "--endpoint", n.URL(""), "--key", key, "--state", state}
+	against := []string{"verify", "--endpoint", n.URL(""), "--verifier-key", key, "--state", state}
 	verify := func(wantCode int, want string, args ...string) {
 		t.Helper()
 		if code, out, stderr := e2e.Run(t, nil, "scribe", append(against, args...)...); code != wantCode || !strings.Contains(out+stderr, want) {
@@ -72,7 +72,7 @@ func TestVerifyNewest(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	against = []string{"verify", "--endpoint", n.URL(""), "--key", other.Verifier()}
+	against = []string{"verify", "--endpoint", n.URL(""), "--verifier-key", other.Verifier()}
 	verify(5, "not by a trusted key", "b", "--latest")
 	verify(5, "not by a trusted key", "--prefix", "a")
 

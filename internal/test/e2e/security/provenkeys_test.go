@@ -226,7 +226,7 @@ func TestVerifiedLists(t *testing.T) {
 		for _, source := range list.sources {
 			args := slices.Concat(strings.Fields(list.args), source, []string{"--json"})
 			_, want, _ := e2e.Run(t, nil, "scribe", args...)
-			code, got, errs := e2e.Run(t, nil, "scribe", append(args, "--key", s.VerifierKey())...)
+			code, got, errs := e2e.Run(t, nil, "scribe", append(args, "--verifier-key", s.VerifierKey())...)
 			if code != 0 || got != want || !strings.Contains(got, "a/2") {
 				t.Errorf("scribe %s: exit %d, %s%s, want %s", args, code, got, errs, want)
 			}
@@ -385,7 +385,7 @@ func TestVerifiedCommands(t *testing.T) {
 	t.Parallel()
 	s := e2e.Start(t, e2e.Options{})
 	k := e2e.Protect(t, s)
-	key := strings.TrimSpace(k.MustRun("checkpoint", "--key"))
+	key := strings.TrimSpace(k.MustRun("checkpoint", "--verifier-key"))
 	for _, step := range [][2]string{
 		{"put a/1 old --if-none-match *", `"guarantee":"current"`},
 		{"put a/1 new", `"guarantee":"inclusion"`},
@@ -396,7 +396,7 @@ func TestVerifiedCommands(t *testing.T) {
 		{"put a/2 x", `"proven"`},
 		{"del --prefix a/ --yes", `"deleted":1`},
 	} {
-		if out := k.MustRun(append(strings.Fields(step[0]), "--json", "--key", key)...); !strings.Contains(out, step[1]) {
+		if out := k.MustRun(append(strings.Fields(step[0]), "--json", "--verifier-key", key)...); !strings.Contains(out, step[1]) {
 			t.Errorf("scribe %s: %s", step[0], out)
 		}
 	}
@@ -408,8 +408,8 @@ func TestOwnPrefixesWithAnotherReservedPrefix(t *testing.T) {
 	s := e2e.Start(t, e2e.Options{Env: []string{"SCRIBE_ACCESS_RESERVED_PREFIX=system/"}})
 	k := e2e.Protect(t, s)
 	k.Use(k.Add("bob", "--role", "admin"))
-	k.MustRun("key", "add", "orders", "--role", "reader", "--prefix", "orders/", "--to", k.File("orders"), "--key-from", k.File("bob"))
-	k.MustRun("key", "revoke", "alice", "--key-from", k.File("bob"))
+	k.MustRun("key", "add", "orders", "--role", "reader", "--prefix", "orders/", "--to", k.File("orders"), "--access-key-file", k.File("bob"))
+	k.MustRun("key", "revoke", "alice", "--access-key-file", k.File("bob"))
 	s.Put("orders/1", "1")
 	c, _ := e2e.MeddledClient(t, s, client.Options{Key: k.Secret("orders")})
 	var keys []string
@@ -439,7 +439,7 @@ func TestCurrentReadsWithoutSealing(t *testing.T) {
 	}
 	check := func(source ...string) string {
 		for args, want := range map[string]string{"get a": "new", "get a --as-of-seq 0": "old", "history a --json --values": `"old"`, "get none": "key_not_found"} {
-			if _, out, errs := e2e.Run(t, nil, "scribe", slices.Concat(strings.Fields(args), source, []string{"--key", key})...); !strings.Contains(out+errs, want) {
+			if _, out, errs := e2e.Run(t, nil, "scribe", slices.Concat(strings.Fields(args), source, []string{"--verifier-key", key})...); !strings.Contains(out+errs, want) {
 				return fmt.Sprintf("scribe %s %s: %s%s", args, source, out, errs)
 			}
 		}
@@ -451,10 +451,10 @@ func TestCurrentReadsWithoutSealing(t *testing.T) {
 	if failure := check("--endpoint", s.URL("")); failure != "" {
 		t.Error(failure)
 	}
-	if code, out, _ := e2e.Run(t, nil, "scribe", "get", "n1", "--key", key, "--endpoint", s.URL("")); code == 0 {
+	if code, out, _ := e2e.Run(t, nil, "scribe", "get", "n1", "--verifier-key", key, "--endpoint", s.URL("")); code == 0 {
 		t.Errorf("an unsigned version was skipped: %q", out)
 	}
-	if code, _, errs := e2e.Run(t, nil, "scribe", "audit", "--key", key, "--endpoint", s.URL("")); code != 1 || !strings.Contains(errs, "no_signer") {
+	if code, _, errs := e2e.Run(t, nil, "scribe", "audit", "--verifier-key", key, "--endpoint", s.URL("")); code != 1 || !strings.Contains(errs, "no_signer") {
 		t.Errorf("an audit that cannot reach the last entry: exit %d, %s", code, errs)
 	}
 	s.Stop()

@@ -27,7 +27,7 @@ func proveNewWrite(p *e2e.Peer, when, verifier string) {
 	written := time.Now()
 	p.Get("/v1/kv/proven?proof=1").WantStatus(200)
 	p.T.Logf("%s: signed proof %v after the first write", when, time.Since(written).Round(100*time.Microsecond))
-	p.CLI(0, "verify", "proven", "--key", verifier)
+	p.CLI(0, "verify", "proven", "--verifier-key", verifier)
 }
 
 // TestSigningSurvivesAnyNode kills and then replaces each node of a default cluster, leader first,
@@ -94,7 +94,7 @@ func TestOneKeyHolder(t *testing.T) {
 
 	other.CLI(0, "put", "a", "v")
 	for _, command := range [][]string{{"get", "a"}, {"verify", "a"}, {"verify", "--latest", "a"}, {"history", "a"}, {"range"}, {"entries"}} {
-		if why := other.CLI(6, append(command, "--key", verifier, "--detailed-exit-codes")...); !strings.Contains(why, "no_signer") {
+		if why := other.CLI(6, append(command, "--verifier-key", verifier, "--detailed-exit-codes")...); !strings.Contains(why, "no_signer") {
 			t.Errorf("scribe %s: %s", command, why)
 		}
 	}

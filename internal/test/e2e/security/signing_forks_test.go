@@ -143,7 +143,7 @@ func TestRecoveryNeverSignsAFork(t *testing.T) {
 	s.Seal()
 	s.Publish()
 	published := s.CLI(0, "checkpoint", "--bucket", store) + "\n"
-	s.CLI(0, "verify", "a", "--bucket", store, "--key", key)
+	s.CLI(0, "verify", "a", "--bucket", store, "--verifier-key", key)
 	s.Put("a", "three")
 	last := s.AwaitSigned()
 	s.Kill()
@@ -183,14 +183,14 @@ func TestRecoveryNeverSignsAFork(t *testing.T) {
 				t.Fatalf("the ledger continues with key %s:\n%s", now, r.AwaitSigned())
 			}
 			if !c.keeps {
-				if printed := r.CLI(1, "verify", "a", "--key", key); !strings.Contains(printed, "restored") {
+				if printed := r.CLI(1, "verify", "a", "--verifier-key", key); !strings.Contains(printed, "restored") {
 					t.Errorf("verify with the old key: %s", printed)
 				}
 			}
 			if c.survivor != lagging { // the archive contradicts the lagging copy
 				r.Seal()
 				r.Publish()
-				r.CLI(0, "verify", "a", "--bucket", store, "--key", now, "--value", "another")
+				r.CLI(0, "verify", "a", "--bucket", store, "--verifier-key", now, "--value", "another")
 				r.CLI(0, "fsck", "--bucket", store)
 			}
 		})

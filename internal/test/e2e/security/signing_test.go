@@ -38,7 +38,7 @@ func TestSigningKeyRotation(t *testing.T) {
 	s.Seal()
 	saved := filepath.Join(t.TempDir(), "a.tlog-proof")
 	s.AwaitSigned()
-	s.CLI(0, "verify", "a", "--key", first, "--save", saved)
+	s.CLI(0, "verify", "a", "--verifier-key", first, "--save", saved)
 
 	second := s.CLI(0, "signing", "rotate", "--overlap", "1d")
 	if both := []string{second, first}; !slices.Equal(s.VerifierKeys(), both) || !slices.Equal(signedBy(s.AwaitSigned(), both...), both) {
@@ -66,16 +66,16 @@ func TestSigningKeyRotation(t *testing.T) {
 	}
 	s.Do("POST", "/v1/admin/signing/rotate", []byte(`{"replaces":"`+second+`"}`), "Content-Type", "application/json").
 		WantProblem(409, "signing_key_conflict")
-	s.CLI(0, "verify", "a", "--key", first)
-	s.CLI(0, "verify", "--proof", saved, "--key", first)
-	s.CLI(1, "verify", "--proof", saved, "--key", third)
+	s.CLI(0, "verify", "a", "--verifier-key", first)
+	s.CLI(0, "verify", "--proof", saved, "--verifier-key", first)
+	s.CLI(1, "verify", "--proof", saved, "--verifier-key", third)
 
 	s.Publish() // covers entries from before the rotations
 	archive := filepath.Join(s.Dir, "cold")
-	s.CLI(0, "verify", "a", "--bucket", archive, "--key", first)
-	s.CLI(0, "audit", "--bucket", archive, "--key", first)
+	s.CLI(0, "verify", "a", "--bucket", archive, "--verifier-key", first)
+	s.CLI(0, "audit", "--bucket", archive, "--verifier-key", first)
 	s.CLI(0, "fsck", "--bucket", archive)
-	if shown := s.CLI(0, "checkpoint", "--key", "--bucket", archive); shown != third {
+	if shown := s.CLI(0, "checkpoint", "--verifier-key", "--bucket", archive); shown != third {
 		t.Errorf("the archive shows the key %s", shown)
 	}
 	s.Stop()
@@ -105,10 +105,10 @@ func TestArchiveReaderFromBeforeARotationIsNotAccused(t *testing.T) {
 		t.Fatal(err)
 	}
 	reader := e2e.Start(t, e2e.Options{Args: []string{"--read-only", "--bucket", archive}})
-	reader.CLI(0, "verify", "a", "--key", s.VerifierKeys()[0])
+	reader.CLI(0, "verify", "a", "--verifier-key", s.VerifierKeys()[0])
 
 	rotated := s.CLI(0, "signing", "rotate", "--overlap", "0s")
-	if printed := reader.CLI(1, "verify", "a", "--key", rotated); !strings.Contains(printed, "NOT verified") {
+	if printed := reader.CLI(1, "verify", "a", "--verifier-key", rotated); !strings.Contains(printed, "NOT verified") {
 		t.Errorf("with only the new key: %s", printed)
 	}
 }
@@ -139,15 +139,15 @@ func TestLostSigningKey(t *testing.T) {
 
 	holder.Kill()
 	other.CLI(0, "put", "a", "two")
-	if why := other.CLI(1, "verify", "a", "--key", first); !strings.Contains(why, "no_signer") {
+	if why := other.CLI(1, "verify", "a", "--verifier-key", first); !strings.Contains(why, "no_signer") {
 		t.Errorf("without a signer: %s", why)
 	}
 	second := other.CLI(0, "signing", "rotate", "--lost")
 	other.AwaitSigned()
 	saved := filepath.Join(t.TempDir(), "proof")
-	other.CLI(0, "verify", "a", "--key", second, "--save", saved)
-	wantText(t, other.CLI(1, "verify", "--proof", saved, "--key", first), "NOT verified")
-	other.CLI(1, "verify", "a", "--key", first)
+	other.CLI(0, "verify", "a", "--verifier-key", second, "--save", saved)
+	wantText(t, other.CLI(1, "verify", "--proof", saved, "--verifier-key", first), "NOT verified")
+	other.CLI(1, "verify", "a", "--verifier-key", first)
 	if changes := other.Get("/checkpoint/key/changes").WantStatus(200).Body; !bytes.Contains(changes, []byte("reason lost")) {
 		t.Errorf("the ledger does not record the lost key: %s", changes)
 	}

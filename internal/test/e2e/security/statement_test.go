@@ -84,10 +84,10 @@ func TestEvidenceCommands(t *testing.T) {
 
 	page, notes := makeStatement(s, "neighbors.html", "--history", "--neighbors")
 	wantText(t, notes, "2 neighboring keys", "c/41/a", "c/43/a")
-	wantStatement(t, page, "a=one a=two b=</script> -b", "--key", key)
+	wantStatement(t, page, "a=one a=two b=</script> -b", "--verifier-key", key)
 	page, notes = makeStatement(s, "all.html", "--history")
 	wantText(t, notes, "reveals no neighboring keys")
-	wantStatement(t, page, "a=one a=two b=</script> -b", "--key", key)
+	wantStatement(t, page, "a=one a=two b=</script> -b", "--verifier-key", key)
 	wantText(t, s.CLI(0, "verify", "--proof", page, "--fingerprint", fingerprint), "c/42/", fingerprint, "no witness signatures", "verified: ")
 	wantText(t, s.CLI(2, "verify", "--proof", page), "anyone could have made it", fingerprint)
 	wantText(t, s.CLI(1, "verify", "--proof", page, "--fingerprint", strings.Repeat("0", 64)), "NOT verified", "another fingerprint")
@@ -96,18 +96,18 @@ func TestEvidenceCommands(t *testing.T) {
 	s.CLI(2, "verify", "--proof", page, "--fingerprint", fingerprint+"00")
 	s.CLI(2, "verify", "--proof", page, "--fingerprint", " ")
 	_, policy, _ := strings.Cut(e2e.NewCosigner(t).Env, "=")
-	wantText(t, s.CLI(5, "verify", "--proof", page, "--key", key, "--policy", policy), "does not meet the policy")
+	wantText(t, s.CLI(5, "verify", "--proof", page, "--verifier-key", key, "--policy", policy), "does not meet the policy")
 	_, stranger := e2e.Keygen(t, "example.com/other")
-	s.CLI(5, "verify", "--proof", page, "--key", stranger)
-	s.CLI(5, "evidence", "--prefix", "c/", "-o", "a.json", "--key", stranger)
+	s.CLI(5, "verify", "--proof", page, "--verifier-key", stranger)
+	s.CLI(5, "evidence", "--prefix", "c/", "-o", "a.json", "--verifier-key", stranger)
 
 	file, notes := makeStatement(s, "now.json", "--to-time", "2200-01-01", "--no-values", "--neighbors")
 	wantText(t, notes, "the period was shortened", "3 versions that are superseded")
-	wantStatement(t, file, "a=", "--key", key)
+	wantStatement(t, file, "a=", "--verifier-key", key)
 	file, _ = makeStatement(s, "then.json", "--as-of-time", second.Time)
-	wantStatement(t, file, "a=two", "--key", key)
+	wantStatement(t, file, "a=two", "--verifier-key", key)
 	file, _ = makeStatement(s, "period.json", "--history", "--from-time", second.Time, "--to-time", last.Time)
-	wantStatement(t, file, "a=two b=</script>", "--key", key)
+	wantStatement(t, file, "a=two b=</script>", "--verifier-key", key)
 
 	for name, change := range map[string][3]string{
 		"altered value":   {page, `"two"`, `"ten"`},
@@ -117,14 +117,14 @@ func TestEvidenceCommands(t *testing.T) {
 	} {
 		text := statementText(t, change[0])
 		forged := e2e.SaveText(t, filepath.Join(dir, name), strings.Replace(text, change[1], change[2], 1))
-		s.CLI(5, "verify", "--proof", forged, "--key", key)
+		s.CLI(5, "verify", "--proof", forged, "--verifier-key", key)
 		s.CLI(5, "verify", "--proof", forged)
 		if strings.Contains(text, "neighborsvalue") {
 			t.Errorf("%s has the value of a neighbor", change[0])
 		}
 	}
 
-	// verify --save writes evidence too, and a remembered ledger needs no --key.
+	// verify --save writes evidence too, and a remembered ledger needs no --verifier-key.
 	home, saved := []string{"SCRIBE_ENDPOINT=" + s.URL(""), "XDG_CONFIG_HOME=" + dir}, filepath.Join(dir, "saved")
 	for _, step := range []struct {
 		code int
@@ -141,8 +141,8 @@ func TestEvidenceCommands(t *testing.T) {
 	s.Put("c/42/x", `{"n":9007199254740993.10}`)
 	s.Put("c/42/y", `{"n":0.2}`)
 	file, _ = makeStatement(s, "sum.json", "--total", "n")
-	wantText(t, s.CLI(0, "verify", "--proof", file, "--key", key), `"n" = 9007199254740993.30, from 2 of 3 records`)
-	wantText(t, s.CLI(0, "verify", "--proof", file, "--key", key, "--json"), `"sum":"9007199254740993.30"`)
+	wantText(t, s.CLI(0, "verify", "--proof", file, "--verifier-key", key), `"n" = 9007199254740993.30, from 2 of 3 records`)
+	wantText(t, s.CLI(0, "verify", "--proof", file, "--verifier-key", key, "--json"), `"sum":"9007199254740993.30"`)
 	for args, want := range map[string]string{
 		"-o a.json": "--prefix", "--prefix a": "-o FILE", "--prefix a -o a.pdf": ".html or .json",
 		"--start b --end a -o a.json": "range is empty", "--prefix a/ -o a.json --to-time=": "--to-time is empty",
@@ -167,20 +167,20 @@ func TestEvidenceAcrossStorage(t *testing.T) {
 	s.Seal()
 	s.Evict()
 	first, all := s.VerifierKeys()[0], "a="+large+" b=two c=three"
-	old, _ := makeStatement(s, "cold.json", "--key", first)
-	wantStatement(t, old, all, "--key", first)
+	old, _ := makeStatement(s, "cold.json", "--verifier-key", first)
+	wantStatement(t, old, all, "--verifier-key", first)
 
 	s.CLI(0, "signing", "rotate", "--overlap", "1h")
 	s.CLI(0, "signing", "rotate", "--overlap", "0s")
-	file, _ := makeStatement(s, "rotated.json", "--key", first, "--as-of-time", second.Time)
+	file, _ := makeStatement(s, "rotated.json", "--verifier-key", first, "--as-of-time", second.Time)
 	key := s.VerifierKeys()[0]
-	wantStatement(t, file, "a="+large+" b=two", "--key", key)
-	wantStatement(t, file, "a="+large+" b=two", "--key", first)
+	wantStatement(t, file, "a="+large+" b=two", "--verifier-key", key)
+	wantStatement(t, file, "a="+large+" b=two", "--verifier-key", first)
 	wantStatement(t, file, "a="+large+" b=two", "--fingerprint", client.Fingerprint(first))
-	s.CLI(1, "verify", "--proof", old, "--key", key)
+	s.CLI(1, "verify", "--proof", old, "--verifier-key", key)
 	proof := filepath.Join(t.TempDir(), "proof")
-	s.CLI(0, "verify", "c/42/b", "--key", first, "--save", proof)
-	s.CLI(0, "verify", "--proof", proof, "--key", first)
+	s.CLI(0, "verify", "c/42/b", "--verifier-key", first, "--save", proof)
+	s.CLI(0, "verify", "--proof", proof, "--verifier-key", first)
 	s.Put("c/42/d", "four") // in the last segment, which the archive cannot prove
 	s.Seal()
 	s.Publish()
@@ -188,18 +188,18 @@ func TestEvidenceAcrossStorage(t *testing.T) {
 
 	reader := e2e.Start(t, e2e.Options{Args: []string{"--read-only", "--bucket", store}})
 	wantText(t, reader.CLI(1, "evidence", "--prefix", "c/42/", "-o", "a.json"), "proof_unavailable", "--neighbors")
-	file, _ = makeStatement(reader, "reader.json", "--key", first, "--neighbors")
-	wantStatement(t, file, all, "--key", key)
+	file, _ = makeStatement(reader, "reader.json", "--verifier-key", first, "--neighbors")
+	wantStatement(t, file, all, "--verifier-key", key)
 	wantText(t, reader.CLI(1, "evidence", "--prefix", "c/", "--neighbors", "-o", "a.json", "--to-time", time.Now().Format(time.RFC3339Nano)),
 		"the archive ends too early", "the latest provable time is")
 	file, notes := makeStatement(s, "bucket.json", "--bucket", store, "--neighbors")
 	wantText(t, notes, "the archive may have newer records", "the file reveals")
-	wantStatement(t, file, all, "--key", key)
+	wantStatement(t, file, all, "--verifier-key", key)
 
 	restored := e2e.Start(t, e2e.Options{Args: []string{"--restore-from", store}})
 	file, _ = makeStatement(restored, "restored.json")
-	wantStatement(t, file, all+" d=four", "--key", restored.VerifierKeys()[0])
-	wantStatement(t, old, all, "--key", first)
+	wantStatement(t, file, all+" d=four", "--verifier-key", restored.VerifierKeys()[0])
+	wantStatement(t, old, all, "--verifier-key", first)
 }
 
 // TestEvidenceDuringWrites checks that evidence has every acknowledged write, while other writes
@@ -244,21 +244,21 @@ func TestEvidenceInAProtectedCluster(t *testing.T) {
 	key := leader.VerifierKeys()[0]
 
 	leader.Put("c/42/a", "one")
-	file, _ := makeStatement(follower, "near.html", "--key-from", k.File("near"), "--key", key, "--policy", policy)
-	wantStatement(t, file, "a=one", "--key", key, "--policy", policy)
-	wantText(t, follower.CLI(0, "verify", "--proof", file, "--key", key), "north; not verified without --policy")
+	file, _ := makeStatement(follower, "near.html", "--access-key-file", k.File("near"), "--verifier-key", key, "--policy", policy)
+	wantStatement(t, file, "a=one", "--verifier-key", key, "--policy", policy)
+	wantText(t, follower.CLI(0, "verify", "--proof", file, "--verifier-key", key), "north; not verified without --policy")
 
 	denied := func(name, prefix string, args ...string) string {
-		return follower.CLI(1, append([]string{"evidence", "--prefix", prefix, "-o", "a.json", "--key-from", k.File(name)}, args...)...)
+		return follower.CLI(1, append([]string{"evidence", "--prefix", prefix, "-o", "a.json", "--access-key-file", k.File(name)}, args...)...)
 	}
 	for name, form := range map[string]string{"far": "--neighbors=false", "near": "--neighbors"} {
-		file, _ = makeStatement(follower, "own.json", "--key-from", k.File(name), "--key", key, form)
-		wantStatement(t, file, "a=one", "--key", key)
+		file, _ = makeStatement(follower, "own.json", "--access-key-file", k.File(name), "--verifier-key", key, form)
+		wantStatement(t, file, "a=one", "--verifier-key", key)
 	}
 	wantText(t, denied("far", "c/42/", "--neighbors"), "neighbor_proofs")
 	wantText(t, denied("near", "c/"), "beyond the prefixes")
 	wantText(t, denied("near", "scribe/"), "beyond the prefixes")
 	wantText(t, denied("auditor", "c/42/"), "add --no-values")
-	file, _ = makeStatement(follower, "auditor.json", "--key-from", k.File("auditor"), "--no-values", "--as-of-time", leader.Put("x", "").Time)
-	wantStatement(t, file, "a=", "--key", key)
+	file, _ = makeStatement(follower, "auditor.json", "--access-key-file", k.File("auditor"), "--no-values", "--as-of-time", leader.Put("x", "").Time)
+	wantStatement(t, file, "a=", "--verifier-key", key)
 }

@@ -44,7 +44,7 @@ func testSuccession(t *testing.T, holder int) {
 		p.AwaitSigned()
 		for i, args := range [][]string{{"verify", "kept"}, {"audit"}} {
 			want := wantOutput[min(i, len(wantOutput)-1)]
-			args = append(args, "--key", key, "--state", filepath.Join(dir, state+"."+args[0]), "--endpoint", p.URL(""))
+			args = append(args, "--verifier-key", key, "--state", filepath.Join(dir, state+"."+args[0]), "--endpoint", p.URL(""))
 			got, out, errs := e2e.Run(t, nil, "scribe", args...)
 			if got != code || !strings.Contains(out+errs, want) {
 				t.Errorf("scribe %s with the %s state at node %d: exit status %d, want %d and %q\n%s%s", args[0], state, p.ID, got, code, want, out, errs)
@@ -108,7 +108,7 @@ func TestSuccessionTwiceWithAWitness(t *testing.T) {
 	w := e2e.FormMultiRegion(t, []string{witness.Env, "SCRIBE_SIGNING_KEY_FILE=" + file}, e2e.Site{Name: "eu", Nodes: 1}, e2e.Site{Name: "us", Nodes: 1}, e2e.Site{Name: "ap", Nodes: 1})
 	eu, us, ap := w.Nodes[0], w.Nodes[1], w.Nodes[2]
 	_, policy, _ := strings.Cut(witness.Env, "=")
-	verify := []string{"verify", "a", "--key", key, "--policy", policy, "--state", filepath.Join(t.TempDir(), "state")}
+	verify := []string{"verify", "a", "--verifier-key", key, "--policy", policy, "--state", filepath.Join(t.TempDir(), "state")}
 	failOver := func(from, to *e2e.Peer) {
 		w.AwaitAgreement(w.RunningNodes()...)
 		from.Kill()
@@ -146,7 +146,7 @@ func TestSuccessionAfterARecovery(t *testing.T) {
 		t.Helper()
 		p.AwaitSigned()
 		for _, args := range [][]string{{"verify", "kept"}, {"audit"}} {
-			args = append(args, "--key", key, "--state", filepath.Join(dir, state+"."+args[0]), "--endpoint", p.URL(""))
+			args = append(args, "--verifier-key", key, "--state", filepath.Join(dir, state+"."+args[0]), "--endpoint", p.URL(""))
 			if got, out, errs := e2e.Run(t, nil, "scribe", args...); got != code || !strings.Contains(out+errs, want) {
 				t.Errorf("scribe %s with the %s state: exit status %d, want %d and %q\n%s%s", args[0], state, got, code, want, out, errs)
 			}
@@ -170,6 +170,6 @@ func TestSuccessionAfterARecovery(t *testing.T) {
 	survivor.Put("new", "4")
 	check(survivor, "early", 0, "")
 	check(survivor, "late", 1, fmt.Sprintf("entries %d to %d", end, end))
-	survivor.CLI(0, "trust", "accept-loss", "--key", key, "--state", filepath.Join(dir, "late.verify"))
-	survivor.CLI(0, "verify", "new", "--key", key, "--state", filepath.Join(dir, "late.verify"))
+	survivor.CLI(0, "trust", "accept-loss", "--verifier-key", key, "--state", filepath.Join(dir, "late.verify"))
+	survivor.CLI(0, "verify", "new", "--verifier-key", key, "--state", filepath.Join(dir, "late.verify"))
 }

@@ -23,9 +23,9 @@ func TestHonestLedgerIsNoViolation(t *testing.T) {
 	s.CLI(0, "backup", backup)
 	s.Put("b", "2")
 	key := s.VerifierKey()
-	s.CLI(0, "verify", "b", "--key", key, "--state", state)
-	s.CLI(8, "verify", "a", "--bucket", backup, "--key", key, "--state", state, "--detailed-exit-codes")
-	wantText(t, s.CLI(1, "get", "a", "--key", key, "--max-staleness", "10s"), "no signed time")
+	s.CLI(0, "verify", "b", "--verifier-key", key, "--state", state)
+	s.CLI(8, "verify", "a", "--bucket", backup, "--verifier-key", key, "--state", state, "--detailed-exit-codes")
+	wantText(t, s.CLI(1, "get", "a", "--verifier-key", key, "--max-staleness", "10s"), "no signed time")
 }
 
 // TestRetiredKeyVerifiesNoNewHistory retires a key before scribe first sees the ledger.
@@ -37,7 +37,7 @@ func TestRetiredKeyVerifiesNoNewHistory(t *testing.T) {
 	run := runAt(t, dir)
 	old, forged, state := filepath.Join(dir, "old"), filepath.Join(dir, "forged"), filepath.Join(dir, "state")
 	honest.Put("a", "1")
-	honest.CLI(0, "verify", "a", "--key", retired, "--save", old)
+	honest.CLI(0, "verify", "a", "--verifier-key", retired, "--save", old)
 	honest.CLI(0, "signing", "rotate", "--overlap", "0s")
 	honest.CLI(0, "signing", "rotate", "--overlap", "0s")
 	honest.Put("b", "2")
@@ -46,25 +46,25 @@ func TestRetiredKeyVerifiesNoNewHistory(t *testing.T) {
 	for range 10 {
 		other.Put("a", "forged")
 	}
-	other.CLI(0, "verify", "a", "--key", retired, "--save", forged, "--state", filepath.Join(dir, "other"))
+	other.CLI(0, "verify", "a", "--verifier-key", retired, "--save", forged, "--state", filepath.Join(dir, "other"))
 
 	run(1, "verify", "a", "--endpoint", other.URL(""))
-	run(5, "verify", "a", "--endpoint", other.URL(""), "--key", retired)
-	run(5, "get", "a", "--endpoint", other.URL(""), "--key", retired)
-	run(5, "verify", "--proof", forged, "--key", retired)
-	run(0, "verify", "--proof", old, "--key", retired)
-	wantText(t, other.CLI(5, "verify", "a", "--key", retired, "--state", state), "not by a trusted key")
-	run(5, "audit", "--endpoint", other.URL(""), "--key", retired)
+	run(5, "verify", "a", "--endpoint", other.URL(""), "--verifier-key", retired)
+	run(5, "get", "a", "--endpoint", other.URL(""), "--verifier-key", retired)
+	run(5, "verify", "--proof", forged, "--verifier-key", retired)
+	run(0, "verify", "--proof", old, "--verifier-key", retired)
+	wantText(t, other.CLI(5, "verify", "a", "--verifier-key", retired, "--state", state), "not by a trusted key")
+	run(5, "audit", "--endpoint", other.URL(""), "--verifier-key", retired)
 
 	// The retirement is still known when the remembered checkpoint has outgrown the fork.
 	for range 30 {
 		honest.Put("b", "3")
 	}
 	run(0, "verify", "b", "--endpoint", honest.URL(""))
-	run(5, "audit", "--endpoint", other.URL(""), "--key", retired)
-	run(5, "verify", "--proof", forged, "--key", retired)
-	run(0, "verify", "--proof", old, "--key", retired)
-	run(0, "audit", "--endpoint", honest.URL(""), "--key", retired)
+	run(5, "audit", "--endpoint", other.URL(""), "--verifier-key", retired)
+	run(5, "verify", "--proof", forged, "--verifier-key", retired)
+	run(0, "verify", "--proof", old, "--verifier-key", retired)
+	run(0, "audit", "--endpoint", honest.URL(""), "--verifier-key", retired)
 }
 
 // runAt returns a function that runs scribe with a home directory, and checks its exit status.
@@ -94,7 +94,7 @@ func TestLaterKeyAccusesNoHonestCopy(t *testing.T) {
 	key, signer := s.VerifierKey(), strings.Join(strings.Split(first, "+")[:2], "+")
 	for _, args := range [][]string{{"verify", "--proof", proof}, {"verify", "--proof", file},
 		{"verify", "a", "--bucket", backup}, {"audit", "--bucket", backup}} {
-		wantText(t, runAt(t, t.TempDir())(1, append(args, "--key", key)...), "NOT verified", signer, "operator")
+		wantText(t, runAt(t, t.TempDir())(1, append(args, "--verifier-key", key)...), "NOT verified", signer, "operator")
 	}
 
 	// A known ledger supplies the chain that a file lacks, and the key of an older file.
@@ -103,10 +103,10 @@ func TestLaterKeyAccusesNoHonestCopy(t *testing.T) {
 	text, err := os.ReadFile(later)
 	testkit.NoError(t, err)
 	testkit.NoError(t, os.WriteFile(later, text[:bytes.LastIndex(text, []byte("— "))], 0o600))
-	runAt(t, t.TempDir())(1, "verify", "--proof", later, "--key", first)
-	run(0, "verify", "--proof", later, "--key", first)
-	wantText(t, run(1, "verify", "--proof", proof, "--key", key), first)
-	wantText(t, run(1, "verify", "--proof", file, "--key", key), first)
+	runAt(t, t.TempDir())(1, "verify", "--proof", later, "--verifier-key", first)
+	run(0, "verify", "--proof", later, "--verifier-key", first)
+	wantText(t, run(1, "verify", "--proof", proof, "--verifier-key", key), first)
+	wantText(t, run(1, "verify", "--proof", file, "--verifier-key", key), first)
 }
 
 // TestRetirementIsExact first sees a ledger long after a rotation.
@@ -118,7 +118,7 @@ func TestRetirementIsExact(t *testing.T) {
 		honest, other, run := e2e.Start(t, o), e2e.Start(t, o), runAt(t, dir)
 		old, forged := filepath.Join(dir, "old"), filepath.Join(dir, "forged")
 		honest.Put("a", "1")
-		honest.CLI(0, "verify", "a", "--key", retired, "--save", old)
+		honest.CLI(0, "verify", "a", "--verifier-key", retired, "--save", old)
 		honest.CLI(0, "signing", "rotate", "--overlap", overlap.String())
 		time.Sleep(overlap)
 		end := honest.Put("b", "2").Seq
@@ -128,10 +128,10 @@ func TestRetirementIsExact(t *testing.T) {
 		run(0, "verify", "b", "--endpoint", honest.URL(""))
 		for other.Put("a", "forged").Seq < end {
 		}
-		other.CLI(0, "verify", "a", "--key", retired, "--save", forged, "--state", filepath.Join(dir, "other"))
-		run(5, "verify", "--proof", forged, "--key", retired)
-		run(5, "audit", "--endpoint", other.URL(""), "--key", retired)
-		run(0, "verify", "--proof", old, "--key", retired)
+		other.CLI(0, "verify", "a", "--verifier-key", retired, "--save", forged, "--state", filepath.Join(dir, "other"))
+		run(5, "verify", "--proof", forged, "--verifier-key", retired)
+		run(5, "audit", "--endpoint", other.URL(""), "--verifier-key", retired)
+		run(0, "verify", "--proof", old, "--verifier-key", retired)
 	}
 }
 
@@ -146,7 +146,7 @@ func TestLossIsNamedAndAccepted(t *testing.T) {
 		last = s.Put("b", "lost").Seq
 	}
 	old := s.VerifierKey()
-	s.CLI(0, "verify", "b", "--key", old, "--state", state)
+	s.CLI(0, "verify", "b", "--verifier-key", old, "--state", state)
 	s.CLI(0, "audit", "--state", state)
 	s.CLI(0, "restore", backup, restored)
 	s.Kill()
@@ -154,10 +154,10 @@ func TestLossIsNamedAndAccepted(t *testing.T) {
 	s = e2e.Start(t, e2e.Options{Dir: restored})
 	s.AwaitSigned()
 	key, lost := s.VerifierKey(), fmt.Sprintf(" to %d", last)
-	wantText(t, s.CLI(1, "trust", "accept-loss", "--key", old, "--state", state), "restored")
-	wantText(t, s.CLI(10, "get", "a", "--key", key, "--state", state, "--detailed-exit-codes"), lost, "scribe trust accept-loss")
+	wantText(t, s.CLI(1, "trust", "accept-loss", "--verifier-key", old, "--state", state), "restored")
+	wantText(t, s.CLI(10, "get", "a", "--verifier-key", key, "--state", state, "--detailed-exit-codes"), lost, "scribe trust accept-loss")
 	wantText(t, s.CLI(1, "audit", "--state", state), "restored", lost, "--verifier-key")
-	wantText(t, s.CLI(10, "audit", "--key", key, "--state", state, "--detailed-exit-codes"), lost, "scribe trust accept-loss")
+	wantText(t, s.CLI(10, "audit", "--verifier-key", key, "--state", state, "--detailed-exit-codes"), lost, "scribe trust accept-loss")
 	c, err := client.New([]string{s.URL("")}, client.Options{Verifiers: []string{key}, StateFile: state})
 	if err != nil {
 		t.Fatal(err)
@@ -168,7 +168,7 @@ func TestLossIsNamedAndAccepted(t *testing.T) {
 			t.Errorf("a write with the key %q: %+v, %v", idempotencyKey, r, err)
 		}
 	}
-	wantText(t, s.CLI(0, "trust", "accept-loss", "--key", key, "--state", state), lost)
+	wantText(t, s.CLI(0, "trust", "accept-loss", "--verifier-key", key, "--state", state), lost)
 	wantText(t, s.CLI(0, "trust", "accept-loss", "--state", state), "no verified entry was lost")
 	s.CLI(0, "get", "a", "--state", state)
 	s.CLI(0, "audit", "--state", state)
@@ -176,7 +176,7 @@ func TestLossIsNamedAndAccepted(t *testing.T) {
 	proof, file := filepath.Join(dir, "proof"), filepath.Join(dir, "evidence.json")
 	s.CLI(0, "verify", "a", "--state", state, "--save", proof)
 	s.CLI(0, "verify", "a", "--state", state, "--latest", "--save", file)
-	for _, args := range [][]string{{proof, "--key", old}, {file, "--key", old}, {file, "--fingerprint", client.Fingerprint(old)}} {
+	for _, args := range [][]string{{proof, "--verifier-key", old}, {file, "--verifier-key", old}, {file, "--fingerprint", client.Fingerprint(old)}} {
 		if code, out, errs := e2e.Run(t, nil, "scribe", append([]string{"verify", "--proof"}, args...)...); code != 1 ||
 			strings.Contains(out, "FAIL") || !strings.Contains(errs, "a restore") {
 			t.Errorf("%q: exit status %d\n%s%s", args, code, out, errs)

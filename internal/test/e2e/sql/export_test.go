@@ -95,7 +95,7 @@ func (s exportSite) countFiles() int {
 }
 
 func TestExportSurvivesKills(t *testing.T) {
-	const export, batchSize = "scribe export orders/ --parquet orders --key ledger.pub --file-size 30KiB", 70
+	const export, batchSize = "scribe export orders/ --parquet orders --verifier-key ledger.pub --file-size 30KiB", 70
 	s := newExportSite(t, e2e.SmallFiles()...)
 	c := e2e.VerifyingClient(t, s.URL(""), s.VerifierKey(), client.Options{})
 	written := 0
@@ -178,18 +178,18 @@ func TestExportOfSubjectsAndTenants(t *testing.T) {
 	s := newExportSite(t, e2e.NewMasterKeyFile(t).Env())
 	keys := e2e.Protect(t, s.Process)
 	keys.Add("acme", "--tenant", "acme", "--manage-subjects")
-	admin, tenant := "scribe --key-from "+keys.File("alice"), "scribe --key-from "+keys.File("acme")
-	exports := tenant + " export --parquet tenant --key ledger.pub; " + admin + " export acme/ --parquet admin --key ledger.pub"
+	admin, tenant := "scribe --access-key-file "+keys.File("alice"), "scribe --access-key-file "+keys.File("acme")
+	exports := tenant + " export --parquet tenant --verifier-key ledger.pub; " + admin + " export acme/ --parquet admin --verifier-key ledger.pub"
 	s.WantOutput(tenant+" put acme/a secret --subject ann; "+admin+" put other x; "+exports, "left out (1)")
 	s.WantOutput(tenant + " erase ann --yes; " + tenant + " put acme/b private --subject bob; " + tenant + " subject hold ann; " + exports)
 	for _, dir := range []string{"tenant", "admin"} {
 		s.wantRows("SELECT op, writer, key, value, value_bytes, omitted, count(*) OVER (PARTITION BY subject_id) FROM '"+dir+"/*.parquet' ORDER BY seq",
 			"put acme acme/a None None subject 2;erasure None None None None None 2;put acme acme/b None None subject 1;")
 	}
-	s.WantOutput(tenant+" export --key ledger.pub", `"value":"private"`)
-	s.WantOutput(admin + " export --parquet all --subject-values --key ledger.pub")
+	s.WantOutput(tenant+" export --verifier-key ledger.pub", `"value":"private"`)
+	s.WantOutput(admin + " export --parquet all --subject-values --verifier-key ledger.pub")
 	s.wantRows("SELECT op, value, omitted FROM 'all/*.parquet'", "put None erased;put x None;erasure None None;put private None;")
-	s.wantFailure(admin+" export --parquet tenant --key ledger.pub", `prefixes are ["acme/"]`)
+	s.wantFailure(admin+" export --parquet tenant --verifier-key ledger.pub", `prefixes are ["acme/"]`)
 
 	s.WantOutput(tenant+" erase bob --yes; "+exports, "1 record in 1 file added to tenant", "1 record in 1 file added to admin")
 	s.WantOutput(admin+" put other y; "+exports, "0 records in 0 files added to tenant")
@@ -200,7 +200,7 @@ func TestExportDetectsOmissions(t *testing.T) {
 	keys := e2e.Protect(t, s.Process)
 	keys.Add("acme", "--tenant", "acme")
 	s.WriteOrders(2500) // so that the proof of acme/b is read ahead
-	s.WantOutput("scribe import orders.csv --key 'acme/a{id}' --key-from " + keys.File("acme"))
+	s.WantOutput("scribe import orders.csv --key 'acme/a{id}' --access-key-file " + keys.File("acme"))
 	keys.MustRun("put", "acme/b", "2")
 	for _, kept := range []string{"acme/a", "acme/b"} {
 		endpoint := s.startProxy("/v1/entries", func(r *http.Request) {
@@ -209,17 +209,17 @@ func TestExportDetectsOmissions(t *testing.T) {
 			r.URL.RawQuery = q.Encode()
 		})
 		for _, name := range []string{"alice", "acme"} {
-			s.wantFailure("scribe export acme/ --parquet orders --key ledger.pub --endpoint "+endpoint+" --key-from "+keys.File(name), "omits entry")
+			s.wantFailure("scribe export acme/ --parquet orders --verifier-key ledger.pub --endpoint "+endpoint+" --access-key-file "+keys.File(name), "omits entry")
 		}
 	}
 	for _, flag := range []string{"--history", ""} {
-		s.WantOutput("scribe export --key ledger.pub --key-from "+keys.File("acme")+" "+flag+" | sort -u | wc -l", "2501")
+		s.WantOutput("scribe export --verifier-key ledger.pub --access-key-file "+keys.File("acme")+" "+flag+" | sort -u | wc -l", "2501")
 	}
 	if s.countFiles() > 0 {
 		t.Error("an incomplete file was written")
 	}
 	_, otherKey := e2e.Keygen(t, "example.com/other")
-	s.CLI(5, "export", "--key", otherKey, "--key-from", keys.File("alice"))
+	s.CLI(5, "export", "--verifier-key", otherKey, "--access-key-file", keys.File("alice"))
 }
 
 func TestExportRejectsOtherHistoriesAndOptions(t *testing.T) {
@@ -227,7 +227,7 @@ func TestExportRejectsOtherHistoriesAndOptions(t *testing.T) {
 	s := newExportSite(t)
 	s.WantOutput("scribe put a 1; scribe backup backup; " + export + "; scribe put b 2; " + export + "; scribe restore backup restored")
 	s.wantFailure(export+"a", `with the prefix ""`)
-	s.wantFailure(export+"--key ledger.pub", "without --verifier-key")
+	s.wantFailure(export+"--verifier-key ledger.pub", "without --verifier-key")
 	s.wantFailure(export+"--subject-values", "without --subject-values")
 	for _, dir := range []string{"", filepath.Join(s.WorkDir, "restored")} {
 		other := e2e.Start(t, e2e.Options{Dir: dir})
@@ -271,9 +271,9 @@ func TestExportOfColdSegmentsToBucket(t *testing.T) {
 	s.WantOutput(e2e.ImportOrders)
 	s.Evict()
 	scribe := strings.Join(s3.Environ(), " ") + " scribe"
-	export := scribe + " export --key ledger.pub --parquet s3://" + s3.LockedBucket + "/lake"
+	export := scribe + " export --verifier-key ledger.pub --parquet s3://" + s3.LockedBucket + "/lake"
 	s.WantOutput(export+" --json", `"records":3000,"files":1`)
 	s.WantOutput("scribe put new 1; "+export, "1 record in 1 file")
-	s.WantOutput("scribe export -o plain.ndjson; scribe export --key ledger.pub | cmp - plain.ndjson")
-	s.WantOutput("scribe backup backup; scribe export --bucket backup --key ledger.pub --parquet out --json", `"records":3001`)
+	s.WantOutput("scribe export -o plain.ndjson; scribe export --verifier-key ledger.pub | cmp - plain.ndjson")
+	s.WantOutput("scribe backup backup; scribe export --bucket backup --verifier-key ledger.pub --parquet out --json", `"records":3001`)
 }

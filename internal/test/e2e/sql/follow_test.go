@@ -55,7 +55,7 @@ func TestPostgresCopyBalancesThroughKills(t *testing.T) {
 	var output e2e.Output
 	follow := func() (kill func()) {
 		cmd := exec.CommandContext(ctx, python(t), inRepository(t, "examples/postgres/follow.py"), strings.Join(urls, ","), verifier, db.URL,
-			"--key-from", keys.File("shop"))
+			"--access-key-file", keys.File("shop"))
 		cmd.Dir, cmd.Stderr = dir, &output
 		testkit.NoError(t, cmd.Start())
 		return func() { cmd.Process.Kill(); cmd.Wait() }

@@ -19,7 +19,7 @@ var readers = flag.String("readers", "duckdb,pyarrow,polars", "the Parquet reade
 
 func TestReadersFindEveryValue(t *testing.T) {
 	s := newExportSite(t, e2e.NewMasterKeyFile(t).Env())
-	const export = "scribe export --parquet out --key ledger.pub"
+	const export = "scribe export --parquet out --verifier-key ledger.pub"
 	s.WantOutput("scribe add balances/old 5; scribe del balances/old; scribe add balances/ann 100; " +
 		"scribe add balances/bob 25000; scribe add balances/eve 7; " + export)
 	s.WantOutput("scribe del balances/eve; " + export) // a file without any value
@@ -50,7 +50,7 @@ func TestReadersFindEveryValue(t *testing.T) {
 	s.WantOutput("scribe erase ann --yes")
 	keys := e2e.Protect(t, s.Process)
 	keys.MustRun("put", "signed", "1")
-	as := " --key-from " + keys.File("alice")
+	as := " --access-key-file " + keys.File("alice")
 	s.WantOutput(export + as + "; scribe export --history -o history.ndjson" + as)
 	s.wantRows("SELECT count(DISTINCT file_name), max(row_group_id) FROM parquet_metadata('out/*.parquet')", "3 1;")
 	s.wantRows("SELECT count(writer), count(key_bytes) > 0, count(omitted) > 0, count(*) FILTER (op = 'erasure') FROM 'out/*.parquet'",

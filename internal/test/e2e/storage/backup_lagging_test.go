@@ -67,8 +67,8 @@ func TestBackupOfLaggingMember(t *testing.T) {
 	place, dir := e2e.TestBucket{URL: t.TempDir()}, t.TempDir()
 	place.Restore(t, dir, place.RunJSON(t, "backup", place.URL, "--endpoint", lagging.URL))
 	key := strings.TrimSpace(string(s.Get("/checkpoint/key").Body))
-	place.WantExit(t, 0, "", "audit", "--key", key, "--bucket", place.URL)
-	place.WantExit(t, 0, "", "verify", "a", "--latest", "--key", key, "--bucket", place.URL)
+	place.WantExit(t, 0, "", "audit", "--verifier-key", key, "--bucket", place.URL)
+	place.WantExit(t, 0, "", "verify", "a", "--latest", "--verifier-key", key, "--bucket", place.URL)
 	for _, o := range []e2e.Options{{Dir: dir}, {Args: []string{"--restore-from", place.URL}}} {
 		r := e2e.Start(t, o)
 		r.Put("d", "1")

@@ -31,8 +31,8 @@ func TestBackupUnderLoad(t *testing.T) {
 			load.End()
 			c.Nodes[0].WantPrefix(last)
 			key := strings.TrimSpace(string(c.Nodes[0].Get("/checkpoint/key").Body))
-			place.WantExit(t, 0, "", "verify", "marker", "--value", marker, "--key", key, "--bucket", place.URL)
-			place.WantExit(t, 0, "", "audit", "--key", key, "--bucket", place.URL)
+			place.WantExit(t, 0, "", "verify", "marker", "--value", marker, "--verifier-key", key, "--bucket", place.URL)
+			place.WantExit(t, 0, "", "audit", "--verifier-key", key, "--bucket", place.URL)
 
 			again := &e2e.Cluster{T: t, Dir: t.TempDir(), Opts: e2e.ClusterOptions{Env: e2e.SmallFiles()}}
 			first := again.AddPeer()
@@ -55,7 +55,7 @@ func TestBackupUnderLoad(t *testing.T) {
 				}
 				return ""
 			})
-			place.WantExit(t, 0, "", "verify", "marker", "--value", marker, "--key", newKey, "--endpoint", second.URL(""))
+			place.WantExit(t, 0, "", "verify", "marker", "--value", marker, "--verifier-key", newKey, "--endpoint", second.URL(""))
 		})
 	}
 }

@@ -179,9 +179,9 @@ func TestErasureLeavesNoTrace(t *testing.T) {
 	}
 	archived := []string{"p/put", "p/large", "p/batch", "p/stream"}
 
-	key := strings.TrimSpace(s.scribe("checkpoint", "--key"))
+	key := strings.TrimSpace(s.scribe("checkpoint", "--verifier-key"))
 	trust, proof, evidence := s.path("trust"), s.path("put.tlog-proof"), s.path("evidence.json")
-	s.scribe("verify", "p/put", "--key", key, "--state", trust, "--save", proof)
+	s.scribe("verify", "p/put", "--verifier-key", key, "--state", trust, "--save", proof)
 	s.scribe("evidence", "--prefix", "p/", "--no-values", "-o", evidence)
 	s.scribe("backup", s.path("backup"))
 	s.scribe("subject", "backup", s.path("keys.ndjson"))
@@ -219,11 +219,11 @@ func TestErasureLeavesNoTrace(t *testing.T) {
 	awaitErased(reader, "p/late")
 	wantGone(reader, "", 410, "erased", archived...)
 
-	s.scribe("verify", "--proof", proof, "--key", key)
-	s.scribe("verify", "--proof", evidence, "--key", key)
+	s.scribe("verify", "--proof", proof, "--verifier-key", key)
+	s.scribe("verify", "--proof", evidence, "--verifier-key", key)
 	s.scribe("verify", "p/put", "--state", trust) // the ledger extends the earlier checkpoint
-	s.scribe("audit", "--key", key, "--state", trust, "--all")
-	s.scribe("audit", "--key", key, "--bucket", s.path("backup"))
+	s.scribe("audit", "--verifier-key", key, "--state", trust, "--all")
+	s.scribe("audit", "--verifier-key", key, "--bucket", s.path("backup"))
 
 	// The backup predates the erasure, and so does the backup of the key store.
 	s.scribe("restore", s.path("backup"), s.path("restored"))

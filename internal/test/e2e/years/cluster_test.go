@@ -142,7 +142,7 @@ func (c *cluster) audit() {
 }
 
 func (c *cluster) verifiers() []string {
-	return strings.Fields(c.scribe("admin", "checkpoint", "--key"))
+	return strings.Fields(c.scribe("admin", "checkpoint", "--verifier-key"))
 }
 
 func (c *cluster) endpoints() (urls []string) {
