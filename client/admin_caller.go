@@ -82,7 +82,7 @@ func (c *Client) ReservedPrefix(ctx context.Context) (string, error) {
 	}
 	if claim.IsProtected && prefix == "" {
 		// A guess could drop an application's entries, and pass on those of the access keys.
-		return "", &ProtocolError{Path: whoamiPath, Problem: "the node does not report its reserved prefix; upgrade it"}
+		return "", &ProtocolError{Path: whoamiPath, Problem: "the node does not report its reserved prefix"}
 	}
 	if prefix == "" || !c.verifiesReads() {
 		return prefix, nil

@@ -16,7 +16,7 @@ type Status struct {
 	// "ok", "degraded", "not_ready" or "failed", as at /health
 	Status       string      `json:"status"`
 	Detail       string      `json:"detail,omitempty"` // the reason if Status is not "ok"
-	Code         string      `json:"code,omitempty"`   // stable code for Detail; empty from an older node
+	Code         string      `json:"code,omitempty"`   // stable code for Detail
 	Role         string      `json:"role"`
 	Leader       uint64      `json:"leader"` // 0 when unknown
 	Term         uint64      `json:"term"`
@@ -28,7 +28,7 @@ type Status struct {
 	Root         merkle.Hash `json:"-"`
 	Level        uint16      `json:"level"` // the cluster's feature level
 	Members      []Member    `json:"members"`
-	// nil from an older node, or one that knows no members
+	// nil from a node that knows no members
 	Upgrade *Upgrade `json:"upgrade,omitempty"`
 	Regions *Regions `json:"regions,omitempty"` // nil if no member has a region
 	// the members that were excluded by a failover in the last 90 days and have not returned
@@ -60,7 +60,7 @@ type Member struct {
 	Voter      bool   `json:"voter"`
 	Healthy    bool   `json:"healthy"`
 	Detail     string `json:"detail"`         // the reason if not Healthy, where known
-	Code       string `json:"code,omitempty"` // stable code for Detail; empty from an older node
+	Code       string `json:"code,omitempty"` // stable code for Detail
 	MatchIndex uint64 `json:"match_index"`
 	Lag        uint64 `json:"lag"`
 	// Level is the highest feature level that the member supports, or nil if unknown.
@@ -72,7 +72,6 @@ type Member struct {
 	Joint string `json:"joint,omitempty"`
 
 	// Liveness is "alive", "silent" or "unknown", based on the contacts that all members report.
-	// Older nodes omit it.
 	Liveness  string    `json:"liveness,omitempty"`
 	LastHeard time.Time `json:"last_heard,omitzero"` // zero if no contact is known
 	// since LastHeard, or since the queried node started listening
@@ -185,14 +184,6 @@ func (c *Client) TransferLeadership(ctx context.Context, id uint64) (Membership,
 	return c.changeMembership(ctx, "transfer", memberID{id})
 }
 
-// Transfer is the former name of [Client.TransferLeadership]. It moves no money.
-//
-// Deprecated: Use [Client.TransferLeadership] to move the leader, or [Client.SubmitTransfer] to
-// move money.
-func (c *Client) Transfer(ctx context.Context, id uint64) (Membership, error) {
-	return c.TransferLeadership(ctx, id)
-}
-
 type memberID struct {
 	NodeID uint64 `json:"node_id"`
 }
@@ -216,7 +207,7 @@ type Health struct {
 	Leader uint64 `json:"leader"` // 0 when unknown
 	Region string `json:"region,omitempty"`
 	Detail string `json:"detail,omitempty"`
-	Code   string `json:"code,omitempty"` // stable code for Detail; empty from an older node
+	Code   string `json:"code,omitempty"` // stable code for Detail
 	Open   string `json:"open,omitempty"` // describes ports that lack protection
 
 	LeaderRegion string `json:"leader_region,omitempty"`

@@ -37,7 +37,7 @@ type ExpiryStatus struct {
 
 // SetRetention makes a tenant's values expire after a number of months, or never if that is 0. Values
 // that exist when a tenant gets its retention age from then on. Nothing expires unless [Client.Expire]
-// runs daily. It requires the role admin and feature level 8, and fails with CodeConfirmationRequired
+// runs daily. It requires the role admin, and fails with CodeConfirmationRequired
 // if the tenant has a longer retention.
 func (c *Client) SetRetention(ctx context.Context, tenant string, months int) (Tenant, error) {
 	return c.changeTenant(ctx, tenant, "retention", map[string]any{"months": months})
@@ -57,7 +57,7 @@ type SavedRetention struct {
 }
 
 // Retentions returns the retentions of all tenants, to be kept with the list of [Client.Subjects]. It
-// requires the role admin or backup. An older server returns none.
+// requires the role admin or backup.
 func (c *Client) Retentions(ctx context.Context) ([]SavedRetention, error) {
 	var page struct {
 		Retentions []SavedRetention `json:"retentions"`

@@ -24,8 +24,7 @@ type AccessKey struct {
 	Certificate bool `json:"certificate,omitempty"`
 	// NeighborProofs allows an access key with Prefixes to request newest-version, absence and
 	// range proofs within them. These proofs reveal the records of adjacent keys outside the
-	// prefixes: key, time, writer, content type, and the length and hash of the value. The cluster
-	// must be at feature level 5 or above.
+	// prefixes: key, time, writer, content type, and the length and hash of the value.
 	NeighborProofs bool `json:"neighbor_proofs,omitempty"`
 	// Tenant owns the subjects that the access key names, so equal names of two tenants are different
 	// subjects. With a Tenant, Role defaults to writer, and Prefixes to those from
@@ -33,19 +32,16 @@ type AccessKey struct {
 	Tenant string `json:"tenant,omitempty"`
 	// AppendOnly limits a writer to keys that were never written. Other writes fail with CodeForbidden.
 	AppendOnly bool `json:"append_only,omitempty"`
-	// AllowAdds lets an AppendOnly access key also add to balances. It requires feature level 7.
+	// AllowAdds lets an AppendOnly access key also add to balances.
 	AllowAdds bool `json:"allow_adds,omitempty"`
 	// OpenTenants limits the writes of a writer without a Tenant to the prefixes of tenants that
-	// exist and are not closed. It requires feature level 8.
+	// exist and are not closed.
 	OpenTenants bool `json:"open_tenants,omitempty"`
 	// ManageSubjects allows the access key to list, describe, hold, release and erase Tenant's subjects.
 	ManageSubjects bool `json:"manage_subjects,omitempty"`
 	// NeedsRotation is set by Keys for an access key with Prefixes that is older than extracts. Until it
 	// is rotated, its clients accept results with the guarantee Included.
 	NeedsRotation bool `json:"needs_rotation,omitempty"`
-	// LastFrozenUse is set by Keys to when a client without signed answers last requested a live extract
-	// with the access key. A member forgets its requests when it restarts.
-	LastFrozenUse time.Time `json:"last_frozen_use,omitzero"`
 	// GeneratedSecret is set only in the result of AddKey, if the ledger generated the secret. It
 	// cannot be retrieved again.
 	GeneratedSecret string `json:"key,omitempty"`
@@ -90,11 +86,9 @@ func (c *Client) Keys(ctx context.Context) ([]AccessKey, error) {
 // A KeyList is the result of ListKeys.
 type KeyList struct {
 	Keys []AccessKey `json:"keys"`
-	// UnreportedMembers are unreachable or run an older version, so LastFrozenUse does not cover them.
-	UnreportedMembers []uint64 `json:"unreported_members,omitempty"`
 }
 
-// ListKeys is like Keys, but also returns the members that did not report their use of the access keys.
+// ListKeys is like Keys, but returns the list in the form of the server's response.
 func (c *Client) ListKeys(ctx context.Context) (KeyList, error) {
 	var out KeyList
 	err := c.doJSON(ctx, &call{method: http.MethodGet, target: keysPath}, &out)
@@ -115,7 +109,7 @@ func (c *Client) AddKey(ctx context.Context, k NewAccessKey) (AccessKey, error) 
 	if k.Tenant != "" && k.Role == "" {
 		k.Role = string(access.Writer)
 	}
-	k.GeneratedSecret, k.NeedsRotation, k.LastFrozenUse = "", false, time.Time{} // not fields of the request
+	k.GeneratedSecret, k.NeedsRotation = "", false // not fields of the request
 	err = c.changeJSON(ctx, http.MethodPost, keysPath, struct {
 		AccessKey
 		Hash   *access.Hash `json:"secret_sha256,omitempty"`

@@ -1,15 +1,13 @@
 package client_test
 
 import (
-	"context"
 	"testing"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/embedded"
 )
 
-// TestTransferLeadershipUnderBothNames checks that the deprecated name behaves like the new one.
-func TestTransferLeadershipUnderBothNames(t *testing.T) {
+func TestTransferLeadership(t *testing.T) {
 	c, err := embedded.OpenMemory()
 	if err != nil {
 		t.Fatal(err)
@@ -20,17 +18,12 @@ func TestTransferLeadershipUnderBothNames(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	for name, transfer := range map[string]func(context.Context, uint64) (client.Membership, error){
-		"TransferLeadership": c.TransferLeadership,
-		"Transfer":           c.Transfer,
-	} {
-		m, err := transfer(t.Context(), status.NodeID)
-		if err != nil || len(m.Members) != 1 || m.Members[0].Role != "leader" {
-			t.Errorf("%s to the leader: %+v, %v", name, m, err)
-		}
-		_, err = transfer(t.Context(), status.NodeID+1)
-		if !client.IsCode(err, "member_not_found") {
-			t.Errorf("%s to an unknown node: %v", name, err)
-		}
+	m, err := c.TransferLeadership(t.Context(), status.NodeID)
+	if err != nil || len(m.Members) != 1 || m.Members[0].Role != "leader" {
+		t.Errorf("to the leader: %+v, %v", m, err)
+	}
+	_, err = c.TransferLeadership(t.Context(), status.NodeID+1)
+	if !client.IsCode(err, "member_not_found") {
+		t.Errorf("to an unknown node: %v", err)
 	}
 }

@@ -28,8 +28,8 @@ type BackupRequest struct {
 	// bytes of the SHA-256 of each name.
 	SubjectKeys bool   `json:"subject_keys,omitempty"`
 	KeyDigests  []byte `json:"key_digests,omitempty"`
-	// Confirms indicates that the caller will use [Client.ConfirmBackup]. Otherwise the node counts
-	// the backup as completed once it has sent a whole snapshot.
+	// Confirms indicates that the caller will use [Client.ConfirmBackup], without which no backup
+	// counts as completed. SubjectKeys requires it.
 	Confirms bool `json:"confirms,omitempty"`
 }
 

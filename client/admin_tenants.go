@@ -10,7 +10,7 @@ import (
 const tenantsPath = "/v1/admin/tenants"
 
 // A Tenant owns its key prefixes permanently, and the subjects of the entries under them. The calls about
-// tenants require feature level 7 and the role admin, or the role provisioner for the tenants that it has
+// tenants require the role admin, or the role provisioner for the tenants that it has
 // created. Issue and revoke a tenant's access keys with [Client.AddKey] and [Client.RevokeKey].
 type Tenant struct {
 	Name      string   `json:"name"`
@@ -61,24 +61,16 @@ func (c *Client) CreateTenantWithOptions(ctx context.Context, name string, opts 
 	if opts.ExistOK {
 		request["exist_ok"] = true
 	}
-	if opts.Months != 0 { // An older node rejects the field.
+	if opts.Months != 0 {
 		request["months"] = opts.Months
 	}
 	var out Tenant
-	if err := c.changeJSON(ctx, http.MethodPost, tenantsPath, request, &out); err != nil {
-		return out, err
-	}
-	hasMonths := out.Retention != nil && out.Retention.Months == opts.Months
-	if opts.Months != 0 && !hasMonths {
-		return out, &ProtocolError{Path: tenantsPath,
-			Problem: "the tenant exists, but the node has not set its retention; upgrade the node, and have an admin set it"}
-	}
-	return out, nil
+	err := c.changeJSON(ctx, http.MethodPost, tenantsPath, request, &out)
+	return out, err
 }
 
 // HoldTenant puts a whole tenant under a legal hold, including the subjects that it gets later. The hold
-// prevents erasure, expiry and the destruction of keys by closing. It requires the role admin and
-// feature level 8.
+// prevents erasure, expiry and the destruction of keys by closing. It requires the role admin.
 func (c *Client) HoldTenant(ctx context.Context, name string) (Tenant, error) {
 	return c.changeTenant(ctx, name, "hold", nil)
 }

@@ -77,8 +77,7 @@
 //   - Monitor it: [Client.Ping], [Client.Health], [Client.Status], [Client.Document].
 //   - Change its members: [Client.Members], [Client.Join], [Client.Promote], [Client.Demote],
 //     [Client.Leave], [Client.ForceLeave], [Client.LeaveAcceptingSplitBrain].
-//   - Move the leader: [Client.TransferLeadership], or the deprecated [Client.Transfer], which
-//     moves no money.
+//   - Move the leader: [Client.TransferLeadership].
 //   - Finish an upgrade: [Client.ConfirmUpgrade].
 //   - Manage access keys: [Client.AddKey], [Client.Keys], [Client.ListKeys], [Client.RotateKey],
 //     [Client.RevokeKey].

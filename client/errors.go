@@ -110,8 +110,8 @@ type Error struct {
 	Balance *big.Int // before that add, if its result violates a bound or overflows; otherwise nil
 
 	// Final indicates that no attempt with the write's idempotency key that began before this rejection
-	// has been applied or will be, unless an older client sent it. From feature level 7, a rejection by
-	// a condition or a bound is final. Other errors say nothing about the attempts of other clients.
+	// has been applied or will be, unless an older client sent it. A rejection by a condition or a
+	// bound is final. Other errors say nothing about the attempts of other clients.
 	Final bool
 
 	// IdempotencyKey is that of a put, delete, add or batch of which an attempt has got a 5xx or has lost

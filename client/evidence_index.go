@@ -168,7 +168,7 @@ func (c *Client) fetchExtract(ctx context.Context, p queryProver, o *EvidenceOpt
 // checkExtract compares the extract of s with the request, and with the prefixes of the access key.
 func (c *Client) checkExtract(ctx context.Context, p *queryProver, s *verify.IndexStatement, atLeast uint64) error {
 	if s.Extract == nil {
-		return errOlderNode
+		return fmt.Errorf("%w: the server has sent evidence without an extract", ErrUnprovable)
 	}
 	if _, err := c.checkpoints.acceptCosigned(ctx, p.via, s.Note); err != nil {
 		return err

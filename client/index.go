@@ -127,7 +127,7 @@ func (c *Client) AddIndex(ctx context.Context, d IndexDefinition) (Index, error)
 
 // RebuildIndex makes an index account for every document, and adds fields to its
 // IndexDefinition.Clear. It does nothing if that is not necessary. The index keeps answering while the
-// ledger rebuilds it; see [Client.AwaitIndex]. It requires feature level 6.
+// ledger rebuilds it; see [Client.AwaitIndex].
 func (c *Client) RebuildIndex(ctx context.Context, name string, clear ...string) (Index, error) {
 	var out Index
 	request := struct {

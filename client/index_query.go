@@ -145,9 +145,6 @@ func (w *queryWalk) nextTarget(limit uint64, cursor string) string {
 }
 
 func (w *queryWalk) startPage(h http.Header) error {
-	if w.uncovered && strings.Contains(h.Get("X-Scribe-Ignored"), "uncovered") {
-		return errors.New("the node cannot list uncovered documents; upgrade it")
-	}
 	header := h.Get("X-Scribe-Uncovered")
 	if v := parseCoverage(header); !w.uncovered && (w.reported == nil || (header != "" && v != *w.reported)) {
 		w.reported = &v

@@ -54,16 +54,15 @@ func IfAbsent() Condition { return Condition{kind: ifAbsent} }
 func IfExists() Condition { return Condition{kind: ifExists} }
 
 // IfUnchangedSince returns a condition that holds if the key has no version or tombstone at or
-// after seq. A Writer does not support this condition. The cluster must be at feature level 4 or
-// higher (Status.Level). Older nodes ignore the condition in Put and Delete.
+// after seq. A Writer does not support this condition.
 func IfUnchangedSince(seq uint64) Condition { return Condition{kind: ifUnchanged, seq: seq} }
 
 func (c Condition) addTo(header map[string]string) {
 	switch c.kind {
 	case ifSeq:
 		header["If-Match"] = `"` + strconv.FormatUint(c.seq, 10) + `"`
-		if c.isErased { // an older node matches the plain tag
-			header["If-Match"] += ", " + c.erasedTag()
+		if c.isErased {
+			header["If-Match"] = c.erasedTag()
 		}
 	case ifUnchanged:
 		header["X-Scribe-If-Unchanged-Since"] = strconv.FormatUint(c.seq, 10)
@@ -119,7 +118,7 @@ type Receipt struct {
 	Repeated bool
 	// Replayed is the server's claim that an earlier request with the idempotency key appended the
 	// entry. That request can be this call's own attempt, whose response was lost. No proof covers the
-	// claim, no check relies on it, and older nodes never make it.
+	// claim, and no check relies on it.
 	Replayed bool
 	// Encrypted indicates that the value has a subject, which it may have inherited from its key.
 	Encrypted bool
@@ -155,7 +154,7 @@ func newPutCall(key string, o PutOptions) *call {
 	}
 	o.If.addTo(header)
 	route := "/v1/kv/"
-	if o.Subject != "" { // A node that ignored the header would store plaintext, but it lacks this route.
+	if o.Subject != "" { // This route fails if a proxy drops the header, whereas /v1/kv/ would store plaintext.
 		route, header["X-Scribe-Subject"] = "/v1/erasable/", o.Subject
 	}
 	return &call{method: http.MethodPut, target: keyPath(route, key), header: header}

@@ -49,7 +49,7 @@ type BatchReceipt struct {
 	// Committed is set by BatchProven if the batch has adds, and their records commit to this request
 	// and its idempotency key. Otherwise the proof could be that of another, equal payment. Records
 	// from before feature level 7 have no commitment, nor do those of a client that does not ask for
-	// one. From that level, such a receipt is Repeated.
+	// one. Such a receipt is Repeated.
 	Committed bool
 }
 
@@ -179,7 +179,7 @@ func (wc *writeChecker) writePendingBatch(
 ) (out BatchReceipt, _ error) {
 	requested := newRequestedBatch(ops)
 	mode := wc.modeFor(ctx, requested, prove)
-	var proofs batchProofs
+	var proofs *writeProofs
 	if err := wc.sendChecked(ctx, w, requested, true, func() (err error) {
 		out, proofs, err = attempts.sendBatchInAnyForm(ctx, ops, mode)
 		return err
@@ -191,7 +191,7 @@ func (wc *writeChecker) writePendingBatch(
 
 // acceptBatch checks the receipt of a batch, and returns it with what was proven.
 func (wc *writeChecker) acceptBatch(
-	ctx context.Context, w pendingWrite, requested []requestedOp, out BatchReceipt, proofs batchProofs, prove bool,
+	ctx context.Context, w pendingWrite, requested []requestedOp, out BatchReceipt, proofs *writeProofs, prove bool,
 ) (_ BatchReceipt, err error) {
 	if out.Count == 0 {
 		if err := wc.confirmChecks(ctx, w, requested, &out, prove); err != nil {
@@ -215,14 +215,8 @@ func (wc *writeChecker) acceptBatch(
 	return out, nil
 }
 
-// batchProofs is the proofs in the receipt of a batch.
-type batchProofs struct {
-	*writeProofs
-	cannotCommit bool // the server states that its feature level has no commitments
-}
-
 // sendBatchInAnyForm sends ops, and asks for the proofs of mode.
-func (w *writeCall) sendBatchInAnyForm(ctx context.Context, ops []BatchOp, mode proofMode) (BatchReceipt, batchProofs, error) {
+func (w *writeCall) sendBatchInAnyForm(ctx context.Context, ops []BatchOp, mode proofMode) (BatchReceipt, *writeProofs, error) {
 	receipt, proofs, err := w.sendBatch(ctx, ops, mode, shorterForm)
 	if !IsCode(err, CodeIdempotencyMismatch) || !slices.ContainsFunc(ops, isShortened) {
 		return receipt, proofs, err
@@ -242,10 +236,10 @@ func isShortened(o BatchOp) bool {
 	return (w.KeyB64 != nil && utf8.ValidString(o.Key)) || (w.ValueB64 != nil && utf8.Valid(o.Value))
 }
 
-func (w *writeCall) sendBatch(ctx context.Context, ops []BatchOp, mode proofMode, form byteForm) (BatchReceipt, batchProofs, error) {
+func (w *writeCall) sendBatch(ctx context.Context, ops []BatchOp, mode proofMode, form byteForm) (BatchReceipt, *writeProofs, error) {
 	r, err := w.newBatchCall(ops, mode, form)
 	if err != nil {
-		return BatchReceipt{}, batchProofs{}, err
+		return BatchReceipt{}, nil, err
 	}
 	w.hasChecks = countOps(ops, OpCheck) > 0
 	return r.parseBatchResult(ops, w.send(ctx, r, "", len(ops) <= maxSharedOps && !w.hasChecks))
@@ -276,17 +270,16 @@ func (w *writeCall) newBatchCall(ops []BatchOp, mode proofMode, form byteForm) (
 }
 
 // parseBatchResult returns the receipt or the error of r, which has sent ops.
-func (r *call) parseBatchResult(ops []BatchOp, result writeResult) (out BatchReceipt, proofs batchProofs, _ error) {
+func (r *call) parseBatchResult(ops []BatchOp, result writeResult) (out BatchReceipt, proofs *writeProofs, _ error) {
 	if result.err != nil {
 		return out, proofs, result.err
 	}
 	var got struct {
-		FirstSeq     *uint64  `json:"first_seq"`
-		Count        uint64   `json:"count"`
-		Time         string   `json:"time"`
-		TreeSize     *uint64  `json:"tree_size"`
-		Balances     []string `json:"balances"`
-		CannotCommit bool     `json:"cannot_commit"`
+		FirstSeq *uint64  `json:"first_seq"`
+		Count    uint64   `json:"count"`
+		Time     string   `json:"time"`
+		TreeSize *uint64  `json:"tree_size"`
+		Balances []string `json:"balances"`
 	}
 	err, writes := json.Unmarshal(result.document, &got), uint64(len(ops))-countOps(ops, OpCheck)
 	if err == nil && writes == 0 && got.Count == 0 && got.TreeSize != nil {
@@ -302,5 +295,5 @@ func (r *call) parseBatchResult(ops []BatchOp, result writeResult) (out BatchRec
 	}
 	out = BatchReceipt{FirstSeq: *got.FirstSeq, LastSeq: *got.FirstSeq + got.Count - 1, Count: got.Count, Time: at, Balances: balances,
 		Replayed: result.receipt.Replayed}
-	return out, batchProofs{result.proofs, got.CannotCommit}, nil
+	return out, result.proofs, nil
 }

@@ -9,7 +9,6 @@ import (
 )
 
 // CheckKey returns an operation that writes nothing, and fails its batch unless cond holds for key.
-// Checks require a cluster at feature level 5.
 func CheckKey(key string, cond Condition) BatchOp { return BatchOp{Op: OpCheck, Key: key, If: cond} }
 
 // CheckRange is like CheckKey, but requires that no key in [start, end) has a version or tombstone

@@ -58,7 +58,7 @@ func TestGetManyRejectsInvalidResponses(t *testing.T) {
 	}
 }
 
-// A cluster below feature level 5 issues no positions.
+// A transaction cannot read without a position.
 func TestTransactNeedsAPosition(t *testing.T) {
 	f, c := newFake(t)
 	f.add(OpPut, "a", "1", "")

@@ -40,8 +40,8 @@ func (c *Client) beginKeyedCall(ctx context.Context, given string) (*writeCall, 
 	switch {
 	case err == nil:
 		w.key, w.isUntrimmed = given, true
-	case IsCode(err, CodeIdempotencyKeyNotFound, CodeNoRoute):
-		// No write has the untrimmed key, or the node is too old to say.
+	case IsCode(err, CodeIdempotencyKeyNotFound):
+		// No write has the untrimmed key.
 	default:
 		w.key = given // A retry with the key of an unknown outcome must repeat the lookup.
 		return nil, w.end(fmt.Errorf("client: looking up the idempotency key %q: %w", given, err))

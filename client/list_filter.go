@@ -65,12 +65,8 @@ func (f *Filter) addTo(q *query) {
 // unreadablePathsParameter asks for the count of the paths that a filter could not read.
 const unreadablePathsParameter = "unreadable_paths"
 
-// unreadableTimesParameter asks for the count of the times that a filter could not read. A node that
-// ignores it also reads fewer forms of time.
+// unreadableTimesParameter asks for the count of the times that a filter could not read.
 const unreadableTimesParameter = "unreadable_times"
-
-// olderNodeTimesHint is the warning for such a node.
-const olderNodeTimesHint = "the node skips times that are not RFC 3339, such as those with +0200, without counting them; upgrade it"
 
 // comparesTimes reports whether Expr is valid and can meet an unreadable time.
 func (f *Filter) comparesTimes() bool {
@@ -91,26 +87,11 @@ func failedList(err error) iter.Seq2[*Entry, error] {
 	return func(yield func(*Entry, error) bool) { yield(nil, err) }
 }
 
-// checkFiltered returns an error if the node did not apply the filter to a page.
+// checkFiltered returns an error if the node did not apply the filter to a page, as when a proxy
+// drops the query.
 func checkFiltered(asked bool, h http.Header) error {
 	if asked && !isFilteredPage(h) {
-		return errors.New("the filter was not applied; the node may run an older version")
-	}
-	return checkExprApplied(h)
-}
-
-// checkExprApplied returns an error if the node predates Filter.Expr, Filter.SubjectID or
-// WatchOptions.Erased. Such a node still applies the other conditions.
-func checkExprApplied(h http.Header) error {
-	switch ignored := strings.Split(h.Get("X-Scribe-Ignored"), ", "); {
-	case slices.Contains(ignored, "filter"):
-		return errors.New("the filter expression was not applied; the node runs an older version")
-	case slices.Contains(ignored, "erasures"):
-		return errors.New("the watch would not report erasures; the node runs an older version")
-	case slices.Contains(ignored, "until"):
-		return errors.New("the watch would not end; the node runs an older version")
-	case slices.Contains(ignored, "subject_id"):
-		return errors.New("the subject was not applied as a filter; the node runs an older version")
+		return errors.New("the filter was not applied; a proxy may have dropped it")
 	}
 	return nil
 }

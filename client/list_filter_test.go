@@ -35,18 +35,13 @@ func TestFilteredLists(t *testing.T) {
 		{"cursor that stays", keys, "[]", "empty page has",
 			[]turn{page("range?limit=5&op=put", filtered, "x"), page("range?cursor=x&limit=5&op=put", filtered, "x")}},
 		{"empty page without a filter", entries(EntriesOptions{}), "[]", "empty page has", []turn{page("entries?from=0&limit=5", whole, "7")}},
-		{"older node, entries", entries(EntriesOptions{Filter: puts}), "[]", "older version", []turn{page("entries?from=0&limit=5&op=put", whole, "", 0)}},
-		{"older node, prefix", entries(EntriesOptions{Prefix: "k"}), "[]", "older version", []turn{page("entries?from=0&limit=5&prefix=k", whole, "", 0)}},
-		{"older node on the second page", keys, "[1]", "older version",
+		{"dropped filter, entries", entries(EntriesOptions{Filter: puts}), "[]", "not applied", []turn{page("entries?from=0&limit=5&op=put", whole, "", 0)}},
+		{"dropped filter, prefix", entries(EntriesOptions{Prefix: "k"}), "[]", "not applied", []turn{page("entries?from=0&limit=5&prefix=k", whole, "", 0)}},
+		{"dropped filter on the second page", keys, "[1]", "not applied",
 			[]turn{page("range?limit=5&op=put", filtered, "x", 1), page("range?cursor=x&limit=5&op=put", whole, "", 2)}},
-		{"older node, history", func(ctx context.Context, c *Client) iter.Seq2[*Entry, error] {
+		{"dropped filter, history", func(ctx context.Context, c *Client) iter.Seq2[*Entry, error] {
 			return c.History(ctx, "k", HistoryOptions{Filter: puts, PageSize: 5})
-		}, "[]", "older version", []turn{page("history/k?limit=5&op=put", whole, "", 0)}},
-		{"older node, watch", func(ctx context.Context, c *Client) iter.Seq2[*Entry, error] {
-			return c.Watch(ctx, WatchOptions{Filter: &Filter{Expr: "a"}})
-		}, "[]", "older version", []turn{{url: "a/v1/watch?filter=a&unreadable_paths=1", header: "X-Scribe-From 0\nX-Scribe-Ignored filter", body: entryLines(0)}}},
-		{"older node that applies only op", entries(EntriesOptions{Filter: &Filter{Op: OpPut, Expr: "a"}}), "[]", "older version",
-			[]turn{page("entries?from=0&limit=5&op=put&filter=a&unreadable_paths=1", filtered+"\nX-Scribe-Ignored filter", "", 0)}},
+		}, "[]", "not applied", []turn{page("history/k?limit=5&op=put", whole, "", 0)}},
 		{"key with prefixes", entries(EntriesOptions{}), "[2 9]", "",
 			[]turn{page("entries?from=0&limit=5", filtered, "7", 2), page("entries?cursor=7&from=3&limit=5", filtered, "", 9)}},
 		{"gap without a filter", entries(EntriesOptions{}), "[0]", "got entry 2, want 1", []turn{page("entries?from=0&limit=5", whole, "", 0, 2)}},
@@ -56,17 +51,11 @@ func TestFilteredLists(t *testing.T) {
 	}
 }
 
-// Only a filter that compares times gets a warning from a node that does not count unreadable ones.
-func TestOlderNodeReadsFewerTimes(t *testing.T) {
+// Only a filter that compares times asks for the count of unreadable ones.
+func TestFilterComparesTimes(t *testing.T) {
 	for expr, want := range map[string]bool{`date(at) > date("2026-04-01")`: true, `updated == "validated"`: false, "": false} {
 		if got := (&Filter{Expr: expr}).comparesTimes(); got != want {
 			t.Errorf("%q compares times: %t, want %t", expr, got, want)
 		}
-	}
-	var hint, ignored string
-	o := Options{Hint: func(text string) { hint = text }, Ignored: func(names string) { ignored = names }}
-	o.reportIgnored("colour, unreadable_paths, " + unreadableTimesParameter)
-	if hint != olderNodeTimesHint || ignored != "colour" {
-		t.Errorf("got the hint %q and the ignored parameters %q", hint, ignored)
 	}
 }

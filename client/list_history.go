@@ -3,12 +3,10 @@ package client
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"iter"
 	"net/http"
 	"slices"
-	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/base/position"
 )
@@ -105,8 +103,7 @@ func (c *Client) readNewest(ctx context.Context, via sender, key string, o Histo
 }
 
 // suggestPageEnd returns the unproven seq that follows the first limit versions of w, or 0 if the server
-// names none within the bounds of w. No read needs a hint, so an error, such as that of an older node,
-// only clears isAnswered.
+// names none within the bounds of w. No read needs a hint, so an error only clears isAnswered.
 func (via sender) suggestPageEnd(ctx context.Context, w *ascendingWalk, limit uint64) (end uint64, isAnswered bool) {
 	entries, _, err := via.fetchPage(ctx, w, w.nextTarget(limit, ""), "", limit)
 	if err != nil || len(entries) == 0 {
@@ -165,18 +162,6 @@ func (c *Client) listOldestFirst(
 func (h *reverseHistory) yieldListed(ctx context.Context, yield func(*Entry) bool) error {
 	begin := func() walker { return &ascendingWalk{key: h.key, from: h.from, o: h.o} }
 	for e, err := range h.via.walkPages(ctx, h.o.Limit, h.o.PageSize, begin) {
-		if IsCode(err, CodeBadRequest) {
-			// An older node lists only newest first. Any other mistake is reported again.
-			rest := h.o
-			rest.Limit = 0
-			page, err := h.readBackward(ctx, rest)
-			for _, version := range page {
-				if !yield(version) {
-					break
-				}
-			}
-			return err
-		}
 		if err != nil {
 			return err
 		}
@@ -270,9 +255,6 @@ func (w *ascendingWalk) nextTarget(limit uint64, cursor string) string {
 }
 
 func (w *ascendingWalk) startPage(h http.Header) error {
-	if slices.Contains(strings.Split(h.Get("X-Scribe-Ignored"), ", "), "reverse") {
-		return errors.New("the order was not applied; the node runs an older version")
-	}
 	return checkFiltered(w.o.Filter.isSet(), h)
 }
 

@@ -16,12 +16,11 @@ import (
 // Calls that always fetch a proof, such as MakeEvidence and VerifyRange, can return it either way.
 var ErrUnprovable = errors.New("client: this read cannot be proven")
 
-var errOlderNode = fmt.Errorf("%w: the node is older than this client; upgrade all nodes before their clients", ErrUnprovable)
-
-// explainOlderNode explains the error for a route that older nodes lack, and returns any other unchanged.
-func explainOlderNode(err error) error {
+// explainMissingRoute converts the error of a proof request that has not reached its route, as behind
+// a proxy that rewrites paths, to an ErrUnprovable. It returns any other error unchanged.
+func explainMissingRoute(err error) error {
 	if IsCode(err, CodeNoRoute) {
-		return fmt.Errorf("%w: %w", errOlderNode, err)
+		return fmt.Errorf("%w: the server has no route for the proof; check the endpoint's URL: %w", ErrUnprovable, err)
 	}
 	return err
 }

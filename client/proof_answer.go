@@ -113,7 +113,7 @@ func (ar answerReader) exchange(
 		r.Held = view.Held(view.pin)
 		a, err := ar.via.do(ctx, answerCall(&r, consistency))
 		if err != nil {
-			return nil, explainOlderNode(err)
+			return nil, explainMissingRoute(err)
 		}
 		want := expectedAnswer{view: view, question: r.Question, hasConsent: ar.hasConsent}
 		s, err := ar.verify(ctx, ar.via, a.body, want)

@@ -44,8 +44,8 @@ func (p *pageProver) proveFirst(ctx context.Context, remaining []*Entry) (*tlog.
 	return &evidence.Record, evidence.Checkpoint, nil
 }
 
-// hasProof reports whether the last proof shows e in the ledger tree. An older node responds with
-// parts of sorted trees. Those are weaker, because only an audit compares them with the ledger.
+// hasProof reports whether the last proof shows e in the ledger tree. A proof with parts of
+// sorted trees does not count. It is weaker, because only an audit compares those trees with the ledger.
 func (p *pageProver) hasProof(e *Entry) bool {
 	return p.shown != nil && len(p.shown.Parts) == 0 && p.shown.answer.At(e.Seq) != nil
 }

@@ -292,11 +292,11 @@ func (wc *writeChecker) proveReceipt(ctx context.Context, op *requestedOp, out *
 // proveBatch proves that the entries from r.FirstSeq are those of the requested writes. Without all, it
 // proves only those with a subject.
 func (wc *writeChecker) proveBatch(
-	ctx context.Context, w pendingWrite, requested []requestedOp, r *BatchReceipt, proofs batchProofs,
+	ctx context.Context, w pendingWrite, requested []requestedOp, r *BatchReceipt, proofs *writeProofs,
 	all bool,
 ) error {
 	ops := appendedFrom(r.FirstSeq, requested)
-	under, err := wc.proveStored(ctx, proofs.writeProofs, ops, all)
+	under, err := wc.proveStored(ctx, proofs, ops, all)
 	if err != nil || !all {
 		return err
 	}
@@ -313,10 +313,10 @@ func (wc *writeChecker) proveBatch(
 	}
 	hasAdds := r.Balances != ""
 	r.Committed = hasAdds && isCommitted
-	if !isCommitted && !proofs.cannotCommit {
-		// A ledger that can commit has appended such a balance for an earlier request.
+	if !isCommitted {
+		// This request asked for commitments, so an earlier one has appended such a balance.
 		r.Repeated = true
 	}
-	r.Proven, err = wc.proveConditions(ctx, requested, r.FirstSeq, under, proofs.writeProofs)
+	r.Proven, err = wc.proveConditions(ctx, requested, r.FirstSeq, under, proofs)
 	return err
 }

@@ -1,7 +1,7 @@
 package client
 
 // Remains describes what stays readable after an erasure, a closing or an expiry, besides the values
-// that it has left. It is not proven. An older server does not report it.
+// that it has left. It is not proven.
 type Remains struct {
 	// Summary states all of it in sentences, including that keys, sizes, times and writers remain.
 	Summary string `json:"summary"`

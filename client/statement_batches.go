@@ -128,7 +128,7 @@ func (c *Client) fetchIncluded(ctx context.Context, via sender, seqs []uint64) (
 func fetchEntriesUnverified(ctx context.Context, via sender, r stateproof.AnswerRequest) (*provenState, error) {
 	a, err := via.do(ctx, answerCall(&r, Consistency{}))
 	if err != nil {
-		return nil, explainOlderNode(err)
+		return nil, explainMissingRoute(err)
 	}
 	w, err := stateproof.DecodeAnswer(a.body)
 	if err != nil {

@@ -91,8 +91,7 @@ func (c *Client) Erase(ctx context.Context, s Subject) (*ErasureReceipt, error) 
 // hold is placed during the call, the error names the tenants whose subjects are already erased.
 //
 // The receipt is for one of the subjects, and is Complete only if all erasures are.
-// [ErasureReceipt.Reached] has the ids for [Client.ErasureReceipt]. An older server fails with
-// CodeBadRequest.
+// [ErasureReceipt.Reached] has the ids for [Client.ErasureReceipt].
 func (c *Client) EraseAllPrefixes(ctx context.Context, s Subject) (*ErasureReceipt, error) {
 	return c.erase(ctx, s, true)
 }
@@ -272,9 +271,6 @@ func (c *Client) listSubjects(ctx context.Context, onlyHeld bool) iter.Seq2[Subj
 				return
 			}
 			for _, s := range page.Subjects {
-				if onlyHeld && !s.Hold {
-					continue // An older server ignores the parameter.
-				}
 				s.LedgerID = page.LedgerID
 				if !yield(s, nil) {
 					return

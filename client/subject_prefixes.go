@@ -19,7 +19,7 @@ type WriterPrefixes struct {
 
 // FindWriterPrefixes returns one prefix for each set of writers under whose prefixes an erasure of s
 // would reach a value. With two or more, the name may stand for different people. The result is empty
-// if s has a tenant. It fails like [Client.DescribeSubject], and with CodeBadRequest on an older server.
+// if s has a tenant. It fails like [Client.DescribeSubject].
 func (c *Client) FindWriterPrefixes(ctx context.Context, s Subject) (WriterPrefixes, error) {
 	if err := s.check(); err != nil {
 		return WriterPrefixes{}, err

@@ -101,8 +101,7 @@ func (via sender) walkRecords(
 type recordsWalk struct {
 	body []byte // names the subject
 	o    SubjectRecordsOptions
-	// wantsPlaintextKeys lets the server omit the keys that have no plaintext version. An older
-	// server lists them anyway.
+	// wantsPlaintextKeys lets the server omit the keys that have no plaintext version.
 	wantsPlaintextKeys bool
 	next               uint64
 

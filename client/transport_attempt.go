@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -67,8 +66,7 @@ func (d *dispatcher) sendRequest(ctx context.Context, endpoint string, r *call) 
 		req.Header.Set("Authorization", "Bearer "+accessKey)
 	}
 	if d.needsSignature != nil && d.needsSignature() {
-		// This client would reject a proof with an unsigned checkpoint. Without the header, an older
-		// node that has no signature would send one, instead of a 503 that can be retried.
+		// This client would reject a proof with an unsigned checkpoint.
 		req.Header.Set("X-Scribe-Signature", "required")
 	} else if d.acceptsUnsigned.Load() {
 		req.Header.Set("X-Scribe-Signature", "optional")
@@ -165,24 +163,10 @@ func (o *Options) reportHint(hint string) {
 	}
 }
 
-// reportIgnored reports the comma-separated parameters that a server has ignored, if any.
+// reportIgnored passes the parameters that a server has ignored, if any, to Options.Ignored.
 func (o *Options) reportIgnored(list string) {
-	if list == "" {
-		return
-	}
-	names := strings.Split(list, ", ")
-	if i := slices.Index(names, unreadableTimesParameter); i >= 0 {
-		// The caller never chose this parameter, so its name would explain nothing.
-		names = slices.Delete(names, i, i+1)
-		o.reportHint(olderNodeTimesHint)
-	}
-	// These change no result: an older node has no expiries, the client selects the holds itself, and
-	// unreadable paths only cause a warning.
-	names = slices.DeleteFunc(names, func(name string) bool {
-		return name == "expiries" || name == "held" || name == unreadablePathsParameter
-	})
-	if len(names) > 0 && o.Ignored != nil {
-		o.Ignored(strings.Join(names, ", "))
+	if list != "" && o.Ignored != nil {
+		o.Ignored(list)
 	}
 }
 
@@ -201,9 +185,6 @@ func (d *dispatcher) readResponse(endpoint string, r *call, resp *http.Response)
 	}
 	if (a.status < 200 || a.status > 299) && a.status != r.status {
 		a.body = d.withoutKey(a.body, resp.Request)
-		if a.status == http.StatusBadRequest && strings.HasPrefix(a.header.Get("X-Scribe-Ignored"), "prove") {
-			return nil, fmt.Errorf("%w: %w", errOlderNode, problemOf(a))
-		}
 		return nil, r.rejectStrayStatement(d.withProxy(problemOf(a), resp.Request))
 	}
 	if err := r.checkForm(a); err != nil {

@@ -81,9 +81,9 @@ func (f attemptFacts) isForgotten() bool {
 		return false
 	}
 
-	// A node that does not know the age of a resend takes needsAge for a malformed retention.
-	isOlderNode := f.isLate && f.response.Code == CodeBadRequest
-	return f.response.isForgotten || isOlderNode
+	// A node rejects needsAge if a proxy has dropped the age of the resend.
+	hasLostAge := f.isLate && f.response.Code == CodeBadRequest
+	return f.response.isForgotten || hasLostAge
 }
 
 // settlesEarlierAttempts reports whether the response shows that no attempt is or will be applied.

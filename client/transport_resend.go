@@ -16,8 +16,8 @@ const (
 	retentionHeader = "X-Scribe-Idempotency-Retention"
 	resendAgeHeader = "X-Scribe-Resend-Age"
 
-	// needsAge ends the retention of a late resend. A node that would ignore the age rejects that value, so
-	// the client need not know which version is behind an endpoint.
+	// needsAge ends the retention of a late resend. A node rejects that value without the age, so a
+	// proxy that drops the age cannot cause a second write.
 	needsAge = ";needs-age"
 	// lateMargin is how long before the end of the retention a resend becomes late. It covers the time
 	// until the node applies the resend.

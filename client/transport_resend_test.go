@@ -78,7 +78,7 @@ func (s *suspendingServer) respond(r *http.Request) (int, string, error) {
 			return http.StatusOK, strings.Replace(strings.Repeat(forgotten, len(keys)), "{", `{"detail":"why",`, 1), nil
 		}
 		return http.StatusGatewayTimeout, forgotten, nil
-	case "older":
+	case "ageless":
 		return http.StatusBadRequest, problemJSON(CodeBadRequest), nil
 	case "reject":
 		return http.StatusServiceUnavailable, problemJSON(CodeNoLeader), nil
@@ -117,7 +117,7 @@ func TestResendStatesItsAge(t *testing.T) {
 		{"immediately", "", []string{"lose", "apply"}, []string{"- 600", "0 600"}, false},
 		{"remembered", "", []string{"lose+sleep", "apply"}, []string{"- 600", "11 600;needs-age"}, false},
 		{"forgotten", "", []string{"lose+sleep", "forget", "apply"}, []string{"- 600", "11 600;needs-age"}, true},
-		{"an older node", "", []string{"lose+sleep", "older", "apply"}, []string{"- 600", "11 600;needs-age"}, true},
+		{"a proxy drops the age", "", []string{"lose+sleep", "ageless", "apply"}, []string{"- 600", "11 600;needs-age"}, true},
 		{"the caller's key", "k", []string{"lose+sleep", "reject", "apply"}, []string{"- -", "11 -", "11 -"}, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -196,7 +196,7 @@ func TestWriterResendsApartFromNewOperations(t *testing.T) {
 	}{
 		{[]string{"lose+sleep", "apply"}, []string{first, late, rest}, "a b c"},
 		{[]string{"lose+sleep", "forget", "apply"}, []string{first, late, rest}, "a? b? c"},
-		{[]string{"lose+sleep", "older", "apply"}, []string{first, late, rest}, "a? b? c"},
+		{[]string{"lose+sleep", "ageless", "apply"}, []string{first, late, rest}, "a? b? c"},
 		{[]string{"reject-second-line+sleep", "forget", "apply"}, []string{first, late, rest}, "a? b? c"},
 		{[]string{"reject+sleep", "apply"}, []string{first, "- 3660 a b c"}, "a b c"},
 		{[]string{"reject-lines+sleep", "apply"}, []string{first, "- 3660 a b c"}, "a b c"},

@@ -41,7 +41,7 @@ func (c *Client) Audited(ctx context.Context, result Proven, auditorKey string) 
 		Audits []struct{ Auditor, Checkpoint string }
 	}
 	if err := c.doJSON(ctx, &call{method: http.MethodGet, target: auditsPath, limit: 1 << 20}, &list); err != nil {
-		return Audited{}, explainOlderNode(err)
+		return Audited{}, err
 	}
 	for _, a := range list.Audits {
 		if a.Auditor != key.String() {
@@ -84,11 +84,10 @@ func (c *Client) PublishAudit(ctx context.Context, auditorKey, note string) erro
 
 func (c *Client) postAudit(ctx context.Context, path string, fields map[string]any) (*response, error) {
 	body, _ := json.Marshal(fields) // Strings and numbers always encode.
-	a, err := c.do(ctx, &call{
+	return c.do(ctx, &call{
 		method: http.MethodPost,
 		target: path,
 		body:   body,
 		header: map[string]string{"Content-Type": "application/json"},
 	})
-	return a, explainOlderNode(err)
 }

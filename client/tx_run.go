@@ -61,8 +61,7 @@ type TxResult struct {
 // that the call appended nothing. All runs of fn are one call, which a final rejection of another call
 // with its idempotency key ends with CodeAttemptCancelled.
 //
-// With Options.Verifiers, every read is proven. A transaction that reads requires feature level 5,
-// and fails with [errors.ErrUnsupported] below it.
+// With Options.Verifiers, every read is proven.
 func (c *Client) Transact(ctx context.Context, fn func(*Tx) error) error {
 	_, err := c.TransactWith(ctx, TxOptions{}, fn)
 	return err

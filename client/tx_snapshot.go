@@ -51,8 +51,7 @@ func (s *txSnapshot) openWith(ctx context.Context, keys []string) ([]*Value, err
 	case err != nil:
 		return nil, err
 	case state.position == "":
-		return nil, fmt.Errorf("client: %w: the server reports no position for a transaction's reads; "+
-			"if the cluster is below feature level 5, finish its upgrade with scribe upgrade confirm", errors.ErrUnsupported)
+		return nil, fmt.Errorf("client: %w: the server reports no position for a transaction's reads", errors.ErrUnsupported)
 	}
 	s.state = state
 	return state.Values, nil

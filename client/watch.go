@@ -75,7 +75,6 @@ func (c *Client) Watch(ctx context.Context, o WatchOptions) iter.Seq2[*Entry, er
 }
 
 // A watch is one iteration over Client.Watch. o.From and o.After advance with each entry.
-// An older server that does not support [Entry.Position] ignores o.After.
 type watch struct {
 	c           *Client
 	o           WatchOptions
@@ -276,10 +275,6 @@ func (w *watch) followNode(ctx context.Context, at uint32) error {
 	if resp.StatusCode != http.StatusOK || err != nil {
 		_, err = w.c.readResponse(endpoint, r, resp)
 		return w.explainRejection(ctx, resp.Header, err)
-	}
-	if err := checkExprApplied(resp.Header); err != nil {
-		// The stream of an older node would lack an option on which the caller relies.
-		return &ProtocolError{Path: watchPath, Problem: err.Error()}
 	}
 
 	// Another cluster may have lost entries that the caller has, and reused their seqs.

@@ -10,8 +10,8 @@ import (
 )
 
 // WatchBatches is like [Client.Watch], but yields the selected entries of a batch together, and any
-// other entry alone. It never yields part of a batch because of a failure. The cluster must be at
-// feature level 5, and batches from before that level arrive as single entries.
+// other entry alone. It never yields part of a batch because of a failure. Batches from before
+// feature level 5 arrive as single entries.
 //
 // If From is inside a batch, the watch starts with that batch's first entry. It yields no other entry below
 // From. To resume without repeating an entry, set WatchOptions.After to the [Entry.Position] of the last entry of the last

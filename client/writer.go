@@ -39,7 +39,7 @@ type Written struct {
 // Call Flush or [Client.Close] before the program exits.
 type Writer struct {
 	// UnlessErased rejects a put with CodeSubjectErased if it names a subject that was ever erased,
-	// even while the put is in flight. An older server ignores it. Set it before the first Write.
+	// even while the put is in flight. Set it before the first Write.
 	UnlessErased bool
 	// FlushInterval is how long an operation stays buffered before the Writer sends it in the
 	// background. The next Write or Flush reports the outcomes, and repeats a request that failed.

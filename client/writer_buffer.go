@@ -32,8 +32,8 @@ type writeBuffer struct {
 
 	body bytes.Buffer // one line per operation
 	keys []string
-	// guarded holds the keys of pending operations that may be rejected. Below feature level
-	// 7, rejections are not final, so a retried operation must not see a later operation on its key.
+	// guarded holds the keys of pending operations that may be rejected. A failover can lose a
+	// rejection, so a retried operation must not see a later operation on its key.
 	guarded map[string]bool
 	// With verifier keys: the pending operations, and the ledger size that the client knew before
 	// it first sent each.

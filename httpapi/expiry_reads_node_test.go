@@ -153,12 +153,12 @@ func TestClientReportsExpiredValues(t *testing.T) {
 func TestErasureBetweenExpiredReadAndReceiptIsNoTampering(t *testing.T) {
 	n := startNode(t)
 	n.replayExpiry(n.put("t/1", "old", "ann"))
-	olderNode := &erasureCounter{node: n, lacksRoute: true}
+	blockingProxy := &erasureCounter{node: n, lacksRoute: true}
 	c := n.connect(client.Options{Verifiers: n.verifiers()}, transportFunc(func(r *http.Request) (*http.Response, error) {
 		if strings.HasPrefix(r.URL.Path, "/v1/proof/erasure/") {
 			n.admin(200, "erase", "ann")
 		}
-		return olderNode.RoundTrip(r)
+		return blockingProxy.RoundTrip(r)
 	}))
 	_, err := c.Get(t.Context(), "t/1", client.GetOptions{})
 	e, isRejected := errors.AsType[*client.Error](err)

@@ -105,10 +105,10 @@ func TestFalseHintHidesNoVersion(t *testing.T) {
 		return url.Values{"reverse": {"1"}, "limit": {"1"}, "from_time": {early}, "cursor": {fmt.Sprint(seq)}}
 	}
 	for lie, query := range map[string]url.Values{
-		"too early":  from(versions[2].Seq),
-		"too late":   from(versions[27].Seq),
-		"none":       from(versions[29].Seq + 1),
-		"older node": {"start": {"rejected"}},
+		"too early": from(versions[2].Seq),
+		"too late":  from(versions[27].Seq),
+		"none":      from(versions[29].Seq + 1),
+		"an error":  {"start": {"rejected"}},
 	} {
 		via := transportFunc(func(r *http.Request) (*http.Response, error) {
 			if r.URL.Query().Has("reverse") {
@@ -118,7 +118,7 @@ func TestFalseHintHidesNoVersion(t *testing.T) {
 			return root.http.Transport.RoundTrip(r)
 		})
 		for mode, o := range modes {
-			if mode != "plain" || lie == "older node" {
+			if mode != "plain" {
 				checkHistories(t, lie+", "+mode, root.connect(o, via), versions)
 			}
 		}

@@ -113,7 +113,7 @@ func TestReadsProveErasuresTogether(t *testing.T) {
 			want, err := test.read(n.connect(client.Options{Key: reader.secret}, nil))
 			testkit.NoError(t, err)
 			for _, lacksRoute := range []bool{false, true} {
-				label := fmt.Sprintf("%s (prefixes %t, older node %t)", name, reader == limited, lacksRoute)
+				label := fmt.Sprintf("%s (prefixes %t, blocked route %t)", name, reader == limited, lacksRoute)
 				counter := &erasureCounter{node: n, lacksRoute: lacksRoute}
 				got, err := test.read(n.connect(client.Options{Key: reader.secret, Verifiers: verifiers}, counter))
 				if err != nil || got != want {

@@ -34,7 +34,7 @@ func (c *caller) connectCounting(next http.RoundTripper) (*client.Client, routeC
 	return c.connect(client.Options{Key: c.secret, Verifiers: c.verifiers()}, via), counts
 }
 
-// ignoringParam imitates an older node, which does not know a query parameter.
+// ignoringParam imitates a proxy that drops a query parameter.
 func (c *caller) ignoringParam(name string) transportFunc {
 	return func(r *http.Request) (*http.Response, error) {
 		r = r.Clone(r.Context())

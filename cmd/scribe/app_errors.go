@@ -197,8 +197,6 @@ func (ep *exitPolicy) causeHint(err error) string {
 		return "; is the node running? Specify another with --endpoint or " + endpointEnv
 	case client.IsCode(err, client.CodeUnauthenticated):
 		return "; provide a valid access key with --access-key-file, " + keyEnv + " or scribe login"
-	case errors.As(err, &response) && response.Code == client.CodeBoundViolated && !response.Final:
-		return "; below feature level 7, an earlier attempt with the same idempotency key may still be applied"
 	case client.IsCode(err, client.CodePreconditionFailed):
 		return "; read the newest version before retrying"
 	case errors.Is(err, client.ErrNoReceipt):

@@ -252,7 +252,7 @@ func (sc *statusCmd) printTable(v clusterView) error {
 		fmt.Fprintf(sc.out.stdout, "\nThe leader did not answer: this is what node %d knows.\n", l.NodeID)
 	}
 	sc.out.printWithheldNote(v)
-	s := v.detailedStatus()
+	s := v.leader
 	sc.out.printMemberNotes(s.Members)
 	sc.out.printRegionNotes(s.Regions)
 	if s.Upgrade != nil && s.Upgrade.State != "done" {

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
@@ -42,7 +41,7 @@ func (uc *upgradeCmd) run(ctx context.Context, c *client.Client, _ []string) err
 	if err != nil {
 		return err
 	}
-	s := view.detailedStatus()
+	s := view.leader
 	switch {
 	case s.ClusterID == "" || len(s.Members) == 0:
 		return errors.New("the queried node knows of no members; see scribe status")
@@ -79,25 +78,11 @@ the new version. The command also succeeds if there is nothing to confirm.`,
 
 func (uc *upgradeConfirmCmd) run(ctx context.Context, c *client.Client, _ []string) error {
 	out, err := c.ConfirmUpgrade(ctx)
-	if response, ok := errors.AsType[*client.Error](err); ok && (response.Status == http.StatusNotFound || response.Status == http.StatusMethodNotAllowed) {
-		return errors.New("the upgrade was not confirmed: the queried node runs an older version; upgrade it first")
-	}
 	if err == nil {
 		keys, _ := c.Keys(ctx) // only an admin can list them
 		defer uc.out.printNeededRotations(keys)
 	}
 	return uc.out.printMembershipChange("the upgrade is confirmed", out, err)
-}
-
-// detailedStatus returns a response that includes upgrade and liveness information. It prefers the
-// leader's response, unless the leader's version is too old to report that information.
-func (v clusterView) detailedStatus() *client.Status {
-	for _, m := range v.leader.Members {
-		if s := v.byNode[m.NodeID]; v.leader.Upgrade == nil && s != nil && s.Upgrade != nil {
-			return s
-		}
-	}
-	return v.leader
 }
 
 func (uc *upgradeCmd) printTable(s *client.Status) error {
@@ -124,7 +109,7 @@ func (uc *upgradeCmd) printTable(s *client.Status) error {
 func upgradeSummary(s *client.Status) string {
 	switch u := s.Upgrade; {
 	case u == nil:
-		return fmt.Sprintf("The cluster is at feature level %d. All reachable members run an older version than this command.", s.Level)
+		return fmt.Sprintf("The cluster is at feature level %d.", s.Level)
 	case u.State == "rolling":
 		return fmt.Sprintf("Upgrade from level %d to %d: %d of %d members are upgraded. Next: start the new version on %s.", s.Level,
 			u.TargetLevel, len(s.Members)-len(u.WaitsFor), len(s.Members), humanize.Nodes(u.WaitsFor))

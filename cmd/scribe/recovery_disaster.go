@@ -43,7 +43,7 @@ whole procedure.`,
 restored or recovered. Only then does scribe doctor offer to take over the
 original's stores and backup, and exit with 1 until every step is done.
 
-From feature level 9, a restored cluster also records the declaration in the
+A restored cluster also records the declaration in the
 archive, once it owns that. The original's members stop serving when they read it.
 An original below level 9 is never fenced, and must be stopped by hand. The
 command says on standard error whether it fences.

@@ -6,12 +6,11 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/checklist"
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 )
 
 // A restored cluster fences its original once three things hold, in any order: it has declared the
-// original lost, it owns the original's archive, and both clusters have identity.LevelRestoreFence.
-// The original's level is unknown here, because either cluster may have been upgraded since the
+// original lost, it owns the original's archive, and the original has feature level 9.
+// The original's level is unknown here, because it may have been upgraded since the
 // restored state.
 
 const neverFenced = "an original below feature level 9 is never fenced, and must be stopped by hand"
@@ -24,10 +23,6 @@ func describeDeclarationFence(s *client.Status) string {
 	case s.Checklist.Cause != checklist.Restore:
 		return "warning: this declaration fences nothing; scribe recover has said whether the members that it left out are fenced, " +
 			"and otherwise they must be stopped by hand"
-	case s.Level < identity.LevelRestoreFence:
-		return fmt.Sprintf("warning: this fences nothing, because this cluster has feature level %d; stop the original by hand, or it can "+
-			"accept writes again. After scribe upgrade confirm here, the declaration fences an original that has level 9, but %s",
-			s.Level, neverFenced)
 	case !hasArchive:
 		return "warning: this fences nothing, because this node shares no archive with the original; stop the original by hand, " +
 			"or it can accept writes again"
@@ -50,11 +45,8 @@ func describeTakeoverFence(s *client.Status, stores []client.StoreOwner) string 
 	// An owner with this cluster's ID is a copy of its disks, which a declaration does not cover.
 	takesArchive := hasArchive && !archive.Owned && archive.Cluster != s.ClusterID
 	hasDeclared := s.Checklist != nil && s.Checklist.Cause == checklist.Restore && s.Checklist.OriginalLost
-	switch {
-	case !takesArchive || !hasDeclared:
+	if !takesArchive || !hasDeclared {
 		return "this fences nothing: if the current owner is running, it still accepts writes"
-	case s.Level < identity.LevelRestoreFence:
-		return fmt.Sprintf("warning: this fences nothing, because this cluster has feature level %d; stop the original by hand", s.Level)
 	}
 	return fmt.Sprintf("warning: this stops the current owner of %s from serving: this cluster has declared its original lost, so the "+
 		"takeover fences every owner that predates the restore. But %s", oneLine(archive.Store), neverFenced)

@@ -13,19 +13,17 @@ func TestCommandsSayWhetherTheyFence(t *testing.T) {
 	foreign := []client.StoreOwner{{Kind: "archive", Store: "s3://a", Cluster: "old", IsReader: true}}
 	keys := []client.StoreOwner{{Kind: "keys", Store: "s3://k", Cluster: "old", IsReader: true}}
 	for name, x := range map[string]struct {
-		level         uint16
 		list          *client.Checklist
 		stores        []client.StoreOwner
 		declare, take string
 	}{
-		"level 8":    {8, declared, foreign, "fences nothing", "fences nothing"},
-		"owner":      {9, declared, owned, "this fences the original", ""},
-		"reader":     {9, declared, foreign, "not fenced until", "stops the current owner"},
-		"undeclared": {9, &client.Checklist{Cause: "restore"}, foreign, neverFenced, "fences nothing"},
-		"no archive": {9, declared, keys, "fences nothing", "fences nothing"},
-		"recovery":   {9, &client.Checklist{Cause: "recovery", OriginalLost: true}, foreign, "fences nothing", "fences nothing"},
+		"owner":      {declared, owned, "this fences the original", ""},
+		"reader":     {declared, foreign, "not fenced until", "stops the current owner"},
+		"undeclared": {&client.Checklist{Cause: "restore"}, foreign, neverFenced, "fences nothing"},
+		"no archive": {declared, keys, "fences nothing", "fences nothing"},
+		"recovery":   {&client.Checklist{Cause: "recovery", OriginalLost: true}, foreign, "fences nothing", "fences nothing"},
 	} {
-		s := &client.Status{ClusterID: "new", Level: x.level, Checklist: x.list, Stores: x.stores}
+		s := &client.Status{ClusterID: "new", Checklist: x.list, Stores: x.stores}
 		if got := describeDeclarationFence(s); !strings.Contains(got, x.declare) {
 			t.Errorf("%s: declare-lost says %q", name, got)
 		}

@@ -121,7 +121,7 @@ func (sc *storeCmd) print(stores []client.StoreOwner) error {
 	}
 	p := &humanize.Printer{W: sc.out.stdout}
 	if len(stores) == 0 {
-		p.Printf("this node writes to no store outside its data directory, or its version does not report owners\n")
+		p.Printf("this node writes to no store outside its data directory\n")
 	}
 	for _, s := range stores {
 		p.Printf("%-9s %s\n", humanize.Key(s.Kind), oneLine(s.Store))
@@ -130,8 +130,6 @@ func (sc *storeCmd) print(stores []client.StoreOwner) error {
 			p.Printf("  owner   %s\n  problem %s\n", humanize.Key(cmp.Or(s.Cluster, "unknown")), oneLine(s.Problem))
 		case !s.KeptUntil.IsZero():
 			p.Printf("  owner   this cluster, which keeps the former owner's data until %s\n", s.KeptUntil.Format(time.RFC3339))
-		case s.KeepsFormer: // a node of an earlier version
-			p.Printf("  owner   this cluster, which keeps the former owner's data\n")
 		default:
 			p.Printf("  owner   this cluster\n")
 		}

@@ -9,7 +9,7 @@ import (
 )
 
 // pollGauge describes the progress of one long request by a gauge of the node, for the status line. It
-// gives no description while the gauge is zero or unavailable, as it may be on an older node.
+// gives no description while the gauge is zero or unavailable.
 func pollGauge(c *client.Client, series string, describe func(value uint64) string) func(context.Context) string {
 	isForbidden := false
 	return func(ctx context.Context) string {

@@ -190,12 +190,7 @@ func (ec *eraseCmd) sendErasure(ctx context.Context, c *client.Client, subject c
 	if !ec.allPrefixes {
 		return c.Erase(ctx, subject)
 	}
-	r, err := c.EraseAllPrefixes(ctx, subject)
-	if client.IsCode(err, client.CodeBadRequest) {
-		// An older server does not know the option. Without it, that server erases the same or nothing.
-		return c.Erase(ctx, subject)
-	}
-	return r, err
+	return c.EraseAllPrefixes(ctx, subject)
 }
 
 // scanForNamesake searches all segments for what the erasure of a tenant's subject leaves. It returns nil if it fails.

@@ -49,7 +49,7 @@ func findPlaintext(ctx context.Context, c *client.Client, subjectIDs []string, r
 		r.ClearFields = remains.ClearFields
 		r.DroppedIndexes = remains.DroppedIndexes
 	} else {
-		// The server is older, or has failed to examine the indexes.
+		// The server has failed to examine the indexes.
 		r.failure = r.addClearFields(ctx, c)
 	}
 	for _, id := range subjectIDs {

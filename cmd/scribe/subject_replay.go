@@ -209,9 +209,6 @@ func (l *savedList) checkLedger(ctx context.Context, c *client.Client) error {
 	if err != nil {
 		return err
 	}
-	if own == "" {
-		return errors.New("the node is too old to check whether the list is its ledger's; upgrade it")
-	}
 	for _, id := range l.ledgerIDs {
 		if id != own {
 			return fmt.Errorf("the list is that of another ledger, %s, and this is the ledger %s; replay this ledger's list, or check the endpoint",

@@ -62,7 +62,7 @@ func withMarkerIfEmpty(ctx context.Context, c *client.Client, list iter.Seq2[cli
 	}
 }
 
-// fetchLedgerID returns the id with which the ledger marks its lists, or "" from an older node.
+// fetchLedgerID returns the id with which the ledger marks its lists.
 func fetchLedgerID(ctx context.Context, c *client.Client) (string, error) {
 	body, err := c.Document(ctx, "/v1/admin/subjects?limit=1")
 	if err != nil {
@@ -128,16 +128,9 @@ func (r *replayer) replayRetentions(ctx context.Context, list []client.SavedRete
 // replayRetention returns a tenant's retention after the replay.
 func (r *replayer) replayRetention(ctx context.Context, before, saved client.SavedRetention) (client.SavedRetention, error) {
 	if before.Months == 0 {
-		return before, nil // Nothing is longer, and the ledger's feature level may not allow the request.
+		return before, nil // Nothing is longer.
 	}
 	t, err := r.client.ReplayRetention(ctx, saved)
-	if client.IsCode(err, client.CodeBadRequest) {
-		// An older node knows no replay of retentions, but rejects a shortening without confirmation.
-		t, err = r.client.SetRetention(ctx, saved.Tenant, saved.Months)
-	}
-	if client.IsCode(err, client.CodeConfirmationRequired) {
-		return before, nil
-	}
 	return retentionOf(t), err
 }
 

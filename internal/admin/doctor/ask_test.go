@@ -81,7 +81,7 @@ func TestAskAndPack(t *testing.T) {
 		if err != nil || contents.Nodes != 2 || len(contents.Missing) != 3 {
 			t.Fatalf("%+v, %v", contents, err)
 		}
-		for i, want := range []string{"older version", "was not sent", "no response within 5s"} {
+		for i, want := range []string{"no such route", "was not sent", "no response within 5s"} {
 			if !strings.Contains(contents.Missing[i], want) {
 				t.Errorf("%q lacks %q", contents.Missing[i], want)
 			}

@@ -31,8 +31,7 @@ var sharedSettings = []struct {
 	{"regions.preferred", Notice, "members disagree about where the leader should run"},
 }
 
-// checkSettings compares the nodes' settings. A node that does not report a setting, as older versions
-// do not, is left out.
+// checkSettings compares the nodes' settings. A node that does not report a setting is left out.
 func (d *diagnosis) checkSettings() {
 	for _, s := range sharedSettings {
 		nodesByValue := make(map[string][]uint64)

@@ -10,7 +10,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/checklist"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/base/runbook"
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 )
 
 // totalLossPage has the procedure for the loss of all disks.
@@ -59,8 +58,8 @@ func (d *diagnosis) isSeenDone(list *client.Checklist, step string) bool {
 	})
 }
 
-// checklistNode returns the node whose checklist counts, or nil if none has one. Below feature level
-// 8, only the nodes that were restored or recovered have it.
+// checklistNode returns the node whose checklist counts, or nil if none has one. Until the list is
+// in the log, only the nodes that were restored or recovered have it.
 func (d *diagnosis) checklistNode() *Node {
 	for _, n := range slices.Concat([]*Node{d.best}, d.nodes) {
 		if n != nil && n.cluster() != "" && n.Status.Checklist != nil {
@@ -101,14 +100,10 @@ func (d *diagnosis) acknowledgeSteps(step checklist.Step) []Step {
 	return d.markSteps(step.MarkWhen, "scribe disaster done "+step.Mark)
 }
 
-// markSteps returns a command that makes a mark, after the upgrade that the mark needs.
-func (d *diagnosis) markSteps(do, command string) (steps []Step) {
-	if d.best.Status.Level < identity.LevelDisasters {
-		steps = append(steps, Step{"The ledger can record the next step only once its upgrade is confirmed, which prevents a downgrade",
-			"scribe upgrade confirm" + d.bestEndpoint()})
-	}
+// markSteps returns a command that makes a mark.
+func (d *diagnosis) markSteps(do, command string) []Step {
 	// Until the list is in the log, only a node that was restored or recovered can take a mark.
-	return append(steps, Step{do, command + " --endpoint " + humanize.ShellWord(d.checklistNode().URL)})
+	return []Step{{do, command + " --endpoint " + humanize.ShellWord(d.checklistNode().URL)}}
 }
 
 // bestEndpoint returns the flag that directs a command to the node with the authoritative view.

@@ -16,24 +16,22 @@ func TestAdviceAfterRestore(t *testing.T) {
 	)
 	for name, c := range map[string]struct {
 		health        string
-		level         uint16
 		isLost        bool
 		urgency       Urgency
 		want, wantNot []string
 	}{
-		"undeclared": {healthy, 8, false, Notice,
+		"undeclared": {healthy, false, Notice,
 			[]string{"scribe disaster declare-lost", "A rehearsal must not", "scribe erase --replay", "scribe disaster done verifier-key", `"later"`},
 			[]string{"store take", "--take-over", "upgrade confirm"}},
-		"declared": {healthy, 8, true, Warning,
+		"declared": {healthy, true, Warning,
 			[]string{"scribe store take --endpoint", "scribe backup s3://backup --take-over --endpoint"}, []string{"declare-lost"}},
-		"older level":       {healthy, 7, false, Notice, []string{"scribe upgrade confirm", "scribe erase --replay"}, []string{"--take-over"}},
-		"undeclared reader": {reading, 8, false, Warning, []string{"declare-lost"}, []string{"store take", "--take-over"}},
-		"declared reader":   {reading, 8, true, Warning, []string{"scribe store take"}, []string{"declare-lost", "still belongs"}},
+		"undeclared reader": {reading, false, Warning, []string{"declare-lost"}, []string{"store take", "--take-over"}},
+		"declared reader":   {reading, true, Warning, []string{"scribe store take"}, []string{"declare-lost", "still belongs"}},
 	} {
 		list := &client.Checklist{Cause: "restore", Backup: "s3://backup", OriginalLost: c.isLost,
 			Remaining: []string{"archive", "erasures", "backup", "verifier-key", "later"}}
 		stores := []client.StoreOwner{{Kind: "archive", IsReader: c.health == reading}}
-		n := Node{URL: "http://a:1", Status: &client.Status{ClusterID: "c", Level: c.level, Stores: stores, Checklist: list}}
+		n := Node{URL: "http://a:1", Status: &client.Status{ClusterID: "c", Stores: stores, Checklist: list}}
 		testkit.NoError(t, json.Unmarshal([]byte(c.health), &n.Health))
 		report := Diagnose(Facts{Nodes: []Node{n}})
 		if report.Status != c.urgency {

@@ -32,8 +32,6 @@ type Node struct {
 	relay    string // the base URL through which the node was queried, if not URL
 	// probeFailure explains why ProbeKeys has no result for the node's key service.
 	probeFailure string
-	// isProbeIgnored indicates that an older member has relayed the probe as a plain request.
-	isProbeIgnored bool
 
 	FreeBytes, ReserveBytes uint64 // disk space; 0 if unknown
 }
@@ -48,8 +46,8 @@ type Health struct {
 		Section
 	}
 	Conditions         []Section
-	FailingJobs        []string          `json:"failing_jobs"`
-	Settings           map[string]string // nil for an older version
+	FailingJobs        []string `json:"failing_jobs"`
+	Settings           map[string]string
 	Clock, Certificate Section
 	ClusterCertificate Section `json:"cluster_certificate"`
 	Signing            struct {

@@ -16,7 +16,7 @@ import (
 const probePollPause = 100 * time.Millisecond
 
 // ProbeKeys has the nodes probe their key service, and updates their Health with the result. It
-// skips those that offer no probe, such as older versions, and takes at most o.Timeout.
+// skips those that offer no probe, and takes at most o.Timeout.
 func ProbeKeys(ctx context.Context, nodes []Node, o Options) {
 	ctx, cancel := dial.WithTimeout(ctx, o.Timeout)
 	defer cancel()
@@ -52,7 +52,6 @@ func (o Options) probeNode(ctx context.Context, n *Node) error {
 		isSameNode := health.NodeID == n.Health.NodeID // the URL may be a load balancer
 		if isSameNode && health.KeyProbe != "running" {
 			n.Health = &health
-			n.isProbeIgnored = health.KeyProbe == "available"
 			return nil
 		}
 		select {
@@ -72,9 +71,6 @@ func (d *diagnosis) checkKeyProbes() {
 		case n.probeFailure != "":
 			d.addFinding(Warning, runbook.KeyService, "a probe of the key service has not finished, so a restart may lose the master key",
 				n.name()+": "+n.probeFailure, Step{"Restart no member yet, and wait for the result", "scribe doctor --timeout 30s --endpoint " + humanize.ShellWord(n.URL)})
-		case n.isProbeIgnored:
-			d.addFinding(Notice, runbook.KeyService, "the key service was not probed", n.name()+": an older member has relayed the request",
-				Step{"Ask the node directly", "scribe doctor --endpoint " + humanize.ShellWord(n.URL)})
 		}
 	}
 }

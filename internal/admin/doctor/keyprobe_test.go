@@ -38,11 +38,10 @@ func TestProbeKeys(t *testing.T) {
 		takes        time.Duration
 		result, want string
 	}{
-		"slow":        {"available", 4 * time.Second, passed, "Nothing wrong"},
-		"failing":     {"available", 4 * time.Second, failed, "invalid token"},
-		"hanging":     {"available", time.Hour, passed, "no response within 5s"},
-		"older node":  {"", 0, failed, "Nothing wrong"},
-		"older relay": {"available", 0, `"status":"ok","key_probe":"available"`, "was not probed"},
+		"slow":     {"available", 4 * time.Second, passed, "Nothing wrong"},
+		"failing":  {"available", 4 * time.Second, failed, "invalid token"},
+		"hanging":  {"available", time.Hour, passed, "no response within 5s"},
+		"no probe": {"", 0, failed, "Nothing wrong"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			health := &Health{Health: client.Health{Status: "ok", NodeID: 1, Role: "leader", Leader: 1}, KeyProbe: c.offer}

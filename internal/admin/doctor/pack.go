@@ -125,7 +125,7 @@ func (p *packer) addNode(ctx context.Context, folder string, n *Node, o Options)
 		}
 		why, _ := o.explainFailure(err, withheld)
 		if answer := new(client.Error); errors.As(err, &answer) && answer.Status == http.StatusNotFound {
-			why = "the node has no such route; it may run an older version"
+			why = "the node has no such route"
 		}
 		missing[why] = append(missing[why], part[0])
 	}

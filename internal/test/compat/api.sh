@@ -10,11 +10,16 @@ status=0
 tmp=$(mktemp -d)
 trap 'rm -rf "$tmp"' EXIT
 
+# These lines of apidiff's output have an upgrade step.
+shopt -s nullglob
+cat /dev/null "$here"/steps/*.apidiff >"$tmp/deliberate"
+
 # The other packages belong to the server, and may change.
 for package in ./client ./embedded ./embedded/embeddedtest ./merkle ./sign ./tlog ./witness; do
   (cd "$release" && "$tools/apidiff" -w "$tmp/exports" "$package")
   # apidiff exits with 0 even if it reports changes.
-  changes=$("$tools/apidiff" -incompatible "$tmp/exports" "$package")
+  "$tools/apidiff" -incompatible "$tmp/exports" "$package" >"$tmp/changes"
+  changes=$(grep -vxFf "$tmp/deliberate" "$tmp/changes" || true)
   if [[ -n $changes ]]; then
     printf 'incompatible changes in %s:\n%s\n' "$package" "$changes"
     status=1

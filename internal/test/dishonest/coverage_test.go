@@ -40,7 +40,7 @@ var unverifiedMethods = map[string]string{
 		Leave LeaveAcceptingSplitBrain MarkChecklist Promote PublishAudit RebuildIndex Reconcile RecordKeyLoss Release
 		ReleaseTenant ReplayRetention ReplayRoot ReplaySubject RestoreKeyStore ResumeExpiry RevokeKey RotateKey
 		RotateMasterKey RotateSigningKey Scrub Seal SetRetention ShortenRetention Snapshot SnapshotFor Tail TakeStores
-		Tier Transfer TransferLeadership`,
+		Tier TransferLeadership`,
 }
 
 func hasKind(op Op) bool {

@@ -50,7 +50,7 @@ type failurePlan struct {
 	repeatsLast bool    // the last fault also hits all later requests
 	sparesReads bool
 	errorSeed   uint64 // selects the proxy's own errors
-	isOlderNode bool   // the node does not know the age of a resend
+	dropsAge    bool   // a proxy drops the age of a resend
 
 	// The relay refuses connections after outageAfter write requests. It is negative for no outage.
 	outageAfter int
@@ -200,7 +200,7 @@ func (r *Relay) forwardWrite(in *request) (exchange, error) {
 	p := r.plan.failures
 	age, err := strconv.ParseInt(in.header.Get(ageHeader), 10, 64)
 	isOutdated := err == nil && time.Duration(age)*time.Millisecond < p.suspendedFor
-	if p.isOlderNode {
+	if p.dropsAge {
 		if strings.Contains(in.header.Get(retentionHeader), ";") {
 			p.reached = append(p.reached, rejectedAsLate)
 			return ledgerProblem(http.StatusBadRequest, "bad_request"), nil

@@ -57,7 +57,7 @@ func (t Transport) hidesRetries() bool { return t.retries() && t != Retrying }
 const (
 	sharedList      = "a list of writes"
 	forgottenKey    = "a forgotten idempotency key"
-	rejectedAsLate  = "a late resend to an older node"
+	rejectedAsLate  = "a late resend that has lost its age"
 	repeatedWithKey = "a repeat with the error's key"
 	refusedCall     = "a call whose connections are all refused"
 
@@ -193,7 +193,7 @@ func (c *Call) takesKey() bool {
 }
 
 func (s *failureSearch) drawPlan(tr *failureTrial) *failurePlan {
-	p := &failurePlan{repeatsLast: s.oneIn(4), sparesReads: !s.oneIn(4), errorSeed: s.rand.Uint64(), isOlderNode: s.oneIn(5),
+	p := &failurePlan{repeatsLast: s.oneIn(4), sparesReads: !s.oneIn(4), errorSeed: s.rand.Uint64(), dropsAge: s.oneIn(5),
 		outageAfter: pick(s.rand, []int{-1, -1, -1, -1, -1, -1, -1, 0, 1, 1, 2, 3}), fates: map[string]*fate{}}
 	for range 1 + s.rand.IntN(4) {
 		p.faults = append(p.faults, pick(s.rand, faults))
@@ -252,8 +252,8 @@ func (s *failureSearch) step(id Identity) {
 
 	err := tr.judge(tr.call, result)
 	if err != nil || s.IsVerbose {
-		s.t.Logf("HTTP client: %s; proofs: %t; older node: %t; outage after: %d; %s\ncall: %v\nresult: %v\n%s", id.Transport,
-			!id.SkipsProofs, tr.plan.isOlderNode, tr.plan.outageAfter, tr.clocks, tr.call, result, strings.Join(log, "\n"))
+		s.t.Logf("HTTP client: %s; proofs: %t; drops the age: %t; outage after: %d; %s\ncall: %v\nresult: %v\n%s", id.Transport,
+			!id.SkipsProofs, tr.plan.dropsAge, tr.plan.outageAfter, tr.clocks, tr.call, result, strings.Join(log, "\n"))
 	}
 	if err != nil {
 		s.t.Errorf("%s with a %s client: %v", tr.call.Op, id.Transport, err)

@@ -185,17 +185,17 @@ func TestAccessKeyFromBeforeExtractsIsNotDowngraded(t *testing.T) {
 			}
 			return access.Change{Prefix: keys.Prefix(), Basis: keys.Revision(), Key: keys.EntryKey("older"), Value: value}, nil
 		}))
-		var isOlder bool
+		var isBlocked bool
 		c := w.connectAs(secret, proxy(func(r *http.Request) (*http.Response, error) {
-			if r = r.Clone(r.Context()); isOlder && r.URL.Path == "/v1/proof/answer" {
+			if r = r.Clone(r.Context()); isBlocked && r.URL.Path == "/v1/proof/answer" {
 				r.URL.Path += "s"
 			}
 			return w.RoundTrip(r)
 		}), w.trust.originKey)
-		for _, isOlder = range []bool{false, true, false} {
+		for _, isBlocked = range []bool{false, true, false} {
 			v, err := c.Get(w.ctx, "t/a0", client.GetOptions{})
-			if isOlder && (!errors.Is(err, client.ErrUnprovable) || !strings.Contains(err.Error(), "upgrade")) || !isOlder && (err != nil || !v.Proven.Signed) {
-				w.t.Errorf("an older node: %t; got %+v, %v", isOlder, v, err)
+			if isBlocked && (!errors.Is(err, client.ErrUnprovable) || !strings.Contains(err.Error(), "no route")) || !isBlocked && (err != nil || !v.Proven.Signed) {
+				w.t.Errorf("blocked route: %t; got %+v, %v", isBlocked, v, err)
 			}
 		}
 	})
