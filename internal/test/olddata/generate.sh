@@ -36,7 +36,7 @@ start_node() {
   local id=$1
   shift
   local settings=(SCRIBE_TIER_DIR=store SCRIBE_STORAGE_WAL_FILE_BYTES=1MiB SCRIBE_TIER_CACHE_BYTES=0)
-  if ((level >= 4)); then
+  if ((level >= 5)); then
     settings+=(SCRIBE_DISCOVERY_BROADCAST=false SCRIBE_DISCOVERY_MULTICAST=false)
   fi
   if has_subjects; then
@@ -66,7 +66,7 @@ tree_size() { request GET /cluster/status | number tree_size; }
 await_level() {
   for _ in {1..600}; do
     if request GET /readyz &>/dev/null; then
-      if ((level == 0)) || [[ $(request GET /metrics/prometheus) == *"scribe_cluster_level $level"* ]]; then
+      if ((level == 0)) || [[ $(request GET /cluster/status | number level) == "$level" ]]; then
         return
       fi
     fi
@@ -122,13 +122,17 @@ save_user_files() {
     scribe verify greeting --state user/client.state
     return
   fi
-  scribe checkpoint --verifier-key >user/ledger.pub
-  local trust=(--verifier-key user/ledger.pub)
+  local key_flag=--key
+  if [[ $(scribe verify --help) == *--verifier-key* ]]; then
+    key_flag=--verifier-key
+  fi
+  scribe checkpoint "$key_flag" >user/ledger.pub
+  local trust=("$key_flag" user/ledger.pub)
   scribe verify greeting "${trust[@]}" --state user/client.state
   scribe verify greeting "${trust[@]}" --save user/saved-inclusion.tlog-proof
-  scribe verify greeting "${trust[@]}" --latest --save user/saved-latest.json
-  scribe verify --prefix orders/ "${trust[@]}" --save user/saved-range.json
   if ((level >= 5)); then
+    scribe verify greeting "${trust[@]}" --latest --save user/saved-latest.json
+    scribe verify --prefix orders/ "${trust[@]}" --save user/saved-range.json
     scribe evidence --prefix orders/ "${trust[@]}" --output user/saved-evidence.html
     scribe evidence --index by-customer --eq ann "${trust[@]}" --output user/saved-index.json
     scribe subject receipt erased "${trust[@]}" --output user/saved-receipt.json

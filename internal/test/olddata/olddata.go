@@ -29,6 +29,9 @@ type Set struct {
 var Sets = []Set{
 	{Level: 0, Members: 1},  // 866ec82
 	{Level: 0, Members: 3},  // 866ec82
+	{Level: 4, Members: 1},  // ed628fb
+	{Level: 5, Members: 1},  // aeb3a48
+	{Level: 7, Members: 1},  // 233f2cf
 	{Level: 9, Members: 1},  // 45b4bd4
 	{Level: 9, Members: 3},  // 45b4bd4
 	{Level: 10, Members: 1}, // 3c7cb96

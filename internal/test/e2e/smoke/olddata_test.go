@@ -64,11 +64,18 @@ func TestOldArchivesAndBackups(t *testing.T) {
 
 			// A second copy has stores that the first restore has not taken over.
 			old = unpackOldLedger(t, set)
-			old.env = slices.DeleteFunc(old.env, func(v string) bool { return strings.Contains(v, "_DIR=") })
+			old.env = slices.DeleteFunc(old.env, func(v string) bool {
+				lacksKeys := set.Level == 5 // That release's backups need a copy of the key store.
+				return strings.HasPrefix(v, "SCRIBE_TIER_DIR=") || (strings.HasPrefix(v, "SCRIBE_ERASURE_DIR=") && !lacksKeys)
+			})
 			old.wantOutput(nil, "restore backup from-backup", "")
 			fromBackup := old.launch("from-backup")
 			old.finishRestore(fromBackup)
-			old.checkEntries(fromBackup, old.readNumber("want/backup-size"))
+			size := old.readNumber("want/backup-size")
+			if set.Level <= 5 {
+				size-- // The backups of those releases end before the record of their last segment.
+			}
+			old.checkEntries(fromBackup, size)
 		})
 	}
 }
@@ -78,9 +85,21 @@ type oldLedger struct {
 	olddata.Set
 	t        *testing.T
 	dir      string
-	env      []string    // the settings of its nodes
-	adminKey string      // empty if the ledger requires no access key
-	entries  []e2e.Entry // as the old node listed them
+	env      []string      // the settings of its nodes
+	adminKey string        // empty if the ledger requires no access key
+	entries  []listedEntry // as the old node listed them
+}
+
+// A listedEntry has the JSON fields of an entry in a list.
+type listedEntry map[string]json.RawMessage
+
+func parseListedEntries(t *testing.T, ndjson []byte) (entries []listedEntry) {
+	for line := range bytes.Lines(ndjson) {
+		var entry listedEntry
+		testkit.NoError(t, json.Unmarshal(line, &entry))
+		entries = append(entries, entry)
+	}
+	return entries
 }
 
 func unpackOldLedger(t *testing.T, set olddata.Set) *oldLedger {
@@ -94,11 +113,7 @@ func unpackOldLedger(t *testing.T, set olddata.Set) *oldLedger {
 	if old.hasSubjects() {
 		old.env = append(old.env, "SCRIBE_ERASURE_DIR="+old.path("keys"), e2e.MasterKeyVariable+old.path("user/master.key"))
 	}
-	for line := range bytes.Lines(old.read("want/entries.ndjson")) {
-		var entry e2e.Entry
-		testkit.NoError(t, json.Unmarshal(line, &entry))
-		old.entries = append(old.entries, entry)
-	}
+	old.entries = parseListedEntries(t, old.read("want/entries.ndjson"))
 	return old
 }
 
@@ -174,18 +189,20 @@ func (old *oldLedger) wantOutput(node *e2e.Process, command, text string) {
 	}
 }
 
-// checkEntries compares the first count entries, including their values, with the old node's.
+// checkEntries compares the first count entries, including their values, with the old node's. An
+// entry may have gained fields.
 func (old *oldLedger) checkEntries(node *e2e.Process, count int) {
 	old.t.Helper()
-	got := node.GetNDJSON("/v1/entries?from=0")
+	list := node.Do("GET", "/v1/entries?from=0", nil, "Accept", "application/x-ndjson").WantStatus(200)
+	got := parseListedEntries(old.t, list.Body)
 	if count == 0 || len(got) < count {
 		old.t.Fatalf("%s has %d entries, want at least %d", node.Dir, len(got), count)
 	}
 	for seq, want := range old.entries[:count] {
-		if !reflect.DeepEqual(got[seq], want) {
-			gotJSON, _ := json.Marshal(got[seq])
-			wantJSON, _ := json.Marshal(want)
-			old.t.Fatalf("%s has the entry\n%s, want\n%s", node.Dir, gotJSON, wantJSON)
+		for field, value := range want {
+			if !bytes.Equal(got[seq][field], value) {
+				old.t.Fatalf("%s: entry %d has the %s %s, want %s", node.Dir, seq, field, got[seq][field], value)
+			}
 		}
 	}
 }
@@ -264,12 +281,16 @@ func (old *oldLedger) checkUserFiles(node *e2e.Process) {
 		return
 	}
 	const trust = " --verifier-key user/ledger.pub"
-	saved := []string{"inclusion.tlog-proof", "latest.json", "range.json"}
+	saved := []string{"inclusion.tlog-proof"}
 	if old.Level >= 5 {
-		saved = append(saved, "evidence.html", "index.json", "receipt.json")
+		saved = append(saved, "latest.json", "range.json", "evidence.html", "index.json", "receipt.json")
 	}
 	for _, name := range saved {
-		old.wantOutput(nil, "verify --proof user/saved-"+name+trust, "")
+		command := "verify --proof user/saved-" + name + trust
+		if old.Level == 5 && name == "index.json" {
+			command += " --allow-incomplete" // The index has no supplement.
+		}
+		old.wantOutput(nil, command, "")
 	}
 	old.wantOutput(node, "verify greeting --state user/client.state"+trust, "")
 	if old.Level >= 6 {
