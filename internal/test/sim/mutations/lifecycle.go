@@ -53,7 +53,7 @@ func lifecycleMutations() []Mutation {
 			What: "the cluster enables a feature level as soon as one member reports it",
 			Edits: []Edit{{File: "internal/cluster/membership/upgrade.go", In: "func (l Levels) Understood(",
 				Old: "least = min(least, level)", New: "least = max(least, level)"}},
-			Tests: []string{"./internal/cluster/node"}, SkipSim: sameBinary},
+			Tests: []string{"./internal/cluster/membership"}, SkipSim: sameBinary},
 		{Bug: 69, Name: "command-before-floor",
 			What: "a leader proposes commands before the cluster has committed the floor",
 			Edits: []Edit{{File: "internal/cluster/node/raftloop.go", In: "func (l *raftLoop) propose(",
