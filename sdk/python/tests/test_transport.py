@@ -111,7 +111,7 @@ def test_early_rejection_of_a_large_value(node: Node) -> None:
 
 
 def test_unknown_route_names_the_remedy(node: Node) -> None:
-    with Client(node.url + "/v1") as client, pytest.raises(scribe.ServerError, match="upgrade"):
+    with Client(node.url + "/v1") as client, pytest.raises(scribe.ServerError, match="URL"):
         client.get("a")
 
 
