@@ -168,7 +168,7 @@ class Subjects:
             await self.erasures.refresh(subject_id, (e.subject_id for e in envelopes), consistency)
         if is_proven():
             return SubjectClaim(erased=True, expired=claim.expired)
-        # The node is an older one, or the erasure is newer than the pin.
+        # A proxy blocks that route, or the erasure is newer than the pin.
         receipt = await self._require_receipt(subject_id, generation, consistency)
         check_erased(record, subject_id, receipt.erased_through)
         return SubjectClaim(erased=True, expired=receipt.expired)
