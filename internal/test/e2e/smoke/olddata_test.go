@@ -73,7 +73,10 @@ func TestOldArchivesAndBackups(t *testing.T) {
 			old.finishRestore(fromBackup)
 			size := old.readNumber("want/backup-size")
 			if set.Level <= 5 {
-				size-- // The backups of those releases end before the record of their last segment.
+				// The backups of those releases omit the segment records that follow the last write.
+				for string(old.entries[size-1]["op"]) == `"segment"` {
+					size--
+				}
 			}
 			old.checkEntries(fromBackup, size)
 		})
