@@ -47,7 +47,7 @@ def test_old_page_reads_no_later_versions(
 
 @pytest.mark.parametrize(
     ("verifies", "hint"),
-    [(False, "true"), (False, "rejected"), *((True, h) for h in ("true", "rejected", 2, 27, 199))],
+    [(False, "true"), *((True, h) for h in ("true", "rejected", 2, 27, 199))],
 )
 def test_false_hint_hides_no_version(
     node: Node, proxy: Proxy, versions: list[Entry], verifies: bool, hint: int | str

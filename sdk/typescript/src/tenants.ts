@@ -7,7 +7,7 @@ import { Fields } from "./base/fields.js";
 import { countOf, isSet, textOf } from "./base/omitted.js";
 import { sha256 } from "./base/sha256.js";
 import { type Time, formatNanos, toNanos } from "./base/time.js";
-import { OutcomeUnknownError, ProtocolError, checkArgument, hasCode } from "./errors.js";
+import { OutcomeUnknownError, checkArgument, hasCode } from "./errors.js";
 import type { Transport } from "./http/transport.js";
 import { keyPath, withQuery } from "./http/url.js";
 import { checkArray, checkOptions } from "./options.js";

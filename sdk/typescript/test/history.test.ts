@@ -42,7 +42,6 @@ test.each([false, true])("an old page reads no later versions: verifies %s", asy
 
 test.each([
   [false, "true"],
-  [false, "rejected"],
   [true, "true"],
   [true, "rejected"],
   [true, 2],

@@ -2,7 +2,7 @@
 
 import { type Data, toData } from "../base/bytes.js";
 import { formatNanos } from "../base/time.js";
-import { check, checkArgument } from "../errors.js";
+import { checkArgument } from "../errors.js";
 import { ProvenEntry } from "../offline.js";
 import type { Confirmation } from "../verify/audit.js";
 import type { Claim } from "../verify/claim.js";

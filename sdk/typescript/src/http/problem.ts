@@ -8,7 +8,6 @@ import {
   ConditionFailedError,
   ForbiddenError,
   type Problem,
-  ProtocolError,
   ServerError,
   UnauthenticatedError,
   UnprovableError,
