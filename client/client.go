@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/backoff"
-	"github.com/scribe-ledger/scribe/internal/base/route"
 	"github.com/scribe-ledger/scribe/internal/base/threshold"
+	"github.com/scribe-ledger/scribe/internal/cluster/route"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 

@@ -310,5 +310,5 @@ package client
 // Start with proof_choice.go, which decides the proof of every read, and trust_accept.go, which decides
 // the checkpoints to believe. Package internal/security/verify checks the proofs themselves.
 //
-// Two commands build on this package, and have packages of their own: internal/admin/books implements
+// Two commands build on this package, and have packages of their own: internal/payments/books implements
 // scribe books, and internal/server/gateway implements the verifying gateway.

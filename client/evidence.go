@@ -9,9 +9,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/base/evidence"
 	"github.com/scribe-ledger/scribe/internal/base/percent"
 	"github.com/scribe-ledger/scribe/internal/security/cosig"
+	"github.com/scribe-ledger/scribe/internal/security/evidence"
 	"github.com/scribe-ledger/scribe/internal/security/verify"
 )
 

@@ -7,7 +7,7 @@ import (
 	"math/big"
 	"strings"
 
-	"github.com/scribe-ledger/scribe/internal/base/integer"
+	"github.com/scribe-ledger/scribe/internal/payments/integer"
 )
 
 // AddOptions holds the optional parameters of [Client.Add].

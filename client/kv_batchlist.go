@@ -3,8 +3,8 @@ package client
 import (
 	"context"
 
-	"github.com/scribe-ledger/scribe/internal/base/listwire"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/internal/server/listwire"
 )
 
 // listedHeaderBytes is an upper bound for the part of a listed batch that is not its body.

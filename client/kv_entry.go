@@ -8,8 +8,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/base/listwire"
 	"github.com/scribe-ledger/scribe/internal/security/verify"
+	"github.com/scribe-ledger/scribe/internal/server/listwire"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 )

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/scribe-ledger/scribe/internal/base/listwire"
+	"github.com/scribe-ledger/scribe/internal/server/listwire"
 )
 
 // Limits of one request to /v1/get.

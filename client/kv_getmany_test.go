@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/scribe-ledger/scribe/internal/base/listwire"
-	"github.com/scribe-ledger/scribe/internal/base/position"
+	"github.com/scribe-ledger/scribe/internal/security/position"
+	"github.com/scribe-ledger/scribe/internal/server/listwire"
 )
 
 // requestedKeys decodes the body of a request to /v1/get.

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/scribe-ledger/scribe/internal/base/listwire"
+	"github.com/scribe-ledger/scribe/internal/server/listwire"
 )
 
 // Spaces and tabs around an idempotency key are not part of it. The ledger compares keys as bytes, and

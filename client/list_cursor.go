@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"sync"
 
-	"github.com/scribe-ledger/scribe/internal/base/position"
+	"github.com/scribe-ledger/scribe/internal/security/position"
 )
 
 // ErrInvalidCursor indicates that the option After is corrupt, or is the cursor of another list.

@@ -10,7 +10,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/scribe-ledger/scribe/internal/base/listwire"
+	"github.com/scribe-ledger/scribe/internal/server/listwire"
 )
 
 // A walker holds the state of one iteration over a paged list.

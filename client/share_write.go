@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/base/listwire"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/internal/server/listwire"
 )
 
 // Concurrent puts and deletes share a list of writes, and so do batches. The ledger identifies each

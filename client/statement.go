@@ -7,7 +7,7 @@ import (
 	"math/big"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/base/integer"
+	"github.com/scribe-ledger/scribe/internal/payments/integer"
 )
 
 // StatementOptions configures [Client.Statement].

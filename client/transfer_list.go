@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/scribe-ledger/scribe/internal/base/listwire"
+	"github.com/scribe-ledger/scribe/internal/server/listwire"
 )
 
 // This file implements "Lists" of docs/reference/format/transfer.md: the rounds, the reads of records

@@ -12,9 +12,9 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/scribe-ledger/scribe/internal/base/integer"
-	"github.com/scribe-ledger/scribe/internal/base/jsonfilter"
-	"github.com/scribe-ledger/scribe/internal/base/transfer"
+	"github.com/scribe-ledger/scribe/internal/payments/integer"
+	"github.com/scribe-ledger/scribe/internal/payments/transfer"
+	"github.com/scribe-ledger/scribe/internal/storage/jsonfilter"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/backoff"
 	"github.com/scribe-ledger/scribe/internal/base/dial"
-	"github.com/scribe-ledger/scribe/internal/base/route"
+	"github.com/scribe-ledger/scribe/internal/cluster/route"
 )
 
 // probeInterval is how long a request waits before it probes its endpoint. It is also how long

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/dial"
-	"github.com/scribe-ledger/scribe/internal/base/route"
+	"github.com/scribe-ledger/scribe/internal/cluster/route"
 )
 
 const (

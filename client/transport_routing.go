@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/base/route"
+	"github.com/scribe-ledger/scribe/internal/cluster/route"
 )
 
 // ErrOutdated indicates that the client has seen the cluster created by a failover, and an

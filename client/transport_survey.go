@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/backoff"
-	"github.com/scribe-ledger/scribe/internal/base/route"
+	"github.com/scribe-ledger/scribe/internal/cluster/route"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/scribe-ledger/scribe/internal/base/integer"
+	"github.com/scribe-ledger/scribe/internal/payments/integer"
 )
 
 // ErrTxDone is the error of a Tx that is used after its function has returned.

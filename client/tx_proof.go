@@ -6,7 +6,7 @@ import (
 	"math/big"
 	"slices"
 
-	"github.com/scribe-ledger/scribe/internal/base/integer"
+	"github.com/scribe-ledger/scribe/internal/payments/integer"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 

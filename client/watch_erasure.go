@@ -8,8 +8,8 @@ import (
 	"iter"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/base/position"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
+	"github.com/scribe-ledger/scribe/internal/security/position"
 	"github.com/scribe-ledger/scribe/internal/security/verify"
 )
 

@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"net/http"
 
-	"github.com/scribe-ledger/scribe/internal/base/listwire"
-	"github.com/scribe-ledger/scribe/internal/base/position"
+	"github.com/scribe-ledger/scribe/internal/security/position"
 	"github.com/scribe-ledger/scribe/internal/server/feed"
 	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
+	"github.com/scribe-ledger/scribe/internal/server/listwire"
 )
 
 // page holds the options for one list response.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/internal/base/jsonfilter"
+	"github.com/scribe-ledger/scribe/internal/storage/jsonfilter"
 )
 
 func TestUnreadablePathsAreCountedOnce(t *testing.T) {

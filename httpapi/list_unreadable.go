@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"github.com/scribe-ledger/scribe/internal/base/jsonfilter"
+	"github.com/scribe-ledger/scribe/internal/storage/jsonfilter"
 )
 
 // A list or a watch reports the values whose time or path the filter could not read. A page has their

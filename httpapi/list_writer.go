@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scribe-ledger/scribe/internal/base/listwire"
-	"github.com/scribe-ledger/scribe/internal/base/position"
+	"github.com/scribe-ledger/scribe/internal/security/position"
+	"github.com/scribe-ledger/scribe/internal/server/listwire"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/tlog"
 )

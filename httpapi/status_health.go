@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/base/condition"
-	"github.com/scribe-ledger/scribe/internal/base/runbook"
 	"github.com/scribe-ledger/scribe/internal/cluster/clock"
+	"github.com/scribe-ledger/scribe/internal/cluster/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/cluster/runbook"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 

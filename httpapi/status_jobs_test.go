@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scribe-ledger/scribe/internal/base/condition"
+	"github.com/scribe-ledger/scribe/internal/cluster/condition"
 )
 
 func TestFailingJobsDoNotChangeReadiness(t *testing.T) {

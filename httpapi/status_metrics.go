@@ -10,9 +10,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"github.com/scribe-ledger/scribe/internal/base/checklist"
-	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/base/metricset"
+	"github.com/scribe-ledger/scribe/internal/cluster/checklist"
+	"github.com/scribe-ledger/scribe/internal/cluster/condition"
 )
 
 // metrics holds the HTTP metrics. Labels are the route class, method and status class, and never a

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/base/position"
+	"github.com/scribe-ledger/scribe/internal/security/position"
 	"github.com/scribe-ledger/scribe/ledger"
 )
 

@@ -1,7 +1,7 @@
 package ledger
 
 import (
-	"github.com/scribe-ledger/scribe/internal/base/condition"
+	"github.com/scribe-ledger/scribe/internal/cluster/condition"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/base/checklist"
+	"github.com/scribe-ledger/scribe/internal/cluster/checklist"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/storage/index"

@@ -3,7 +3,7 @@ package ledger
 import (
 	"fmt"
 
-	"github.com/scribe-ledger/scribe/internal/base/integer"
+	"github.com/scribe-ledger/scribe/internal/payments/integer"
 	"github.com/scribe-ledger/scribe/ledger/command"
 )
 

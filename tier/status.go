@@ -3,7 +3,7 @@ package tier
 import (
 	"cmp"
 
-	"github.com/scribe-ledger/scribe/internal/base/condition"
+	"github.com/scribe-ledger/scribe/internal/cluster/condition"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 

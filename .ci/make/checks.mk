@@ -22,7 +22,7 @@ sdk-tools: ## install the SDKs' tools
 	@set -e; for sdk in $(SDKS); do $(SDK_MAKE) tools; done
 
 # The packages on which a verdict rests.
-VERIFIERS := ./client ./merkle ./sign ./tlog ./witness ./internal/admin/audit ./internal/admin/books \
+VERIFIERS := ./client ./merkle ./sign ./tlog ./witness ./internal/admin/audit ./internal/payments/books \
   ./internal/security/cosig ./internal/security/erasure ./internal/security/stateproof \
   ./internal/security/trust ./internal/security/verify
 # Their tests also count if they are in these packages.
@@ -114,7 +114,7 @@ test-site: site ## test that mistakes fail the site's build, and test its search
 # The packages with the most concurrency, slowest first. `make race` covers all packages, and
 # also NODE_TESTS.
 CONCURRENT := ./internal/cluster/node ./httpapi ./ledger ./wal ./client ./tier ./witness \
-  ./internal/base/... ./internal/cluster/... ./internal/security/... ./internal/server/...
+  ./internal/base/... ./internal/cluster/... ./internal/payments/... ./internal/security/... ./internal/server/...
 
 .PHONY: race-concurrent
 race-concurrent: $(BIN)/versitygw ## run the tests of the concurrent packages under the race detector

@@ -6,7 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/scribe-ledger/scribe/internal/base/readlog"
+	"github.com/scribe-ledger/scribe/internal/security/readlog"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 )
 

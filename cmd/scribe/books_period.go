@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/internal/admin/books"
+	"github.com/scribe-ledger/scribe/internal/payments/books"
 )
 
 const periodTrustHelp = `Every read is verified. Without --verifier-key, the command trusts the key that

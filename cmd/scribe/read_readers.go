@@ -17,7 +17,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
-	"github.com/scribe-ledger/scribe/internal/base/readlog"
+	"github.com/scribe-ledger/scribe/internal/security/readlog"
 	"github.com/scribe-ledger/scribe/sign"
 )
 

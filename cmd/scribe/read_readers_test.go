@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/internal/base/readlog"
+	"github.com/scribe-ledger/scribe/internal/security/readlog"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/internal/base/checklist"
+	"github.com/scribe-ledger/scribe/internal/cluster/checklist"
 )
 
 // A restored cluster fences its original once three things hold, in any order: it has declared the

@@ -3,8 +3,8 @@ package command
 import (
 	"fmt"
 
-	"github.com/scribe-ledger/scribe/internal/base/checklist"
 	"github.com/scribe-ledger/scribe/internal/base/wire"
+	"github.com/scribe-ledger/scribe/internal/cluster/checklist"
 )
 
 // EncodeChecklist returns the command for a change of the checklist, with a zero timestamp.

@@ -11,8 +11,8 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/bulk/datafile"
 	"github.com/scribe-ledger/scribe/internal/admin/history"
-	"github.com/scribe-ledger/scribe/internal/base/integer"
 	"github.com/scribe-ledger/scribe/internal/base/userfile"
+	"github.com/scribe-ledger/scribe/internal/payments/integer"
 )
 
 // ExportOptions configures an export.

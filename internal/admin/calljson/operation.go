@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/internal/base/opfield"
+	"github.com/scribe-ledger/scribe/internal/server/opfield"
 )
 
 const erasedSuffix = "-erased"

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
-	"github.com/scribe-ledger/scribe/internal/base/runbook"
+	"github.com/scribe-ledger/scribe/internal/cluster/condition"
+	"github.com/scribe-ledger/scribe/internal/cluster/runbook"
 )
 
 // Commands for a node installed from the OS package.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/base/runbook"
+	"github.com/scribe-ledger/scribe/internal/cluster/runbook"
 )
 
 // checkExpiry reports why values do not expire on time.

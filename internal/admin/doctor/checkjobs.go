@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scribe-ledger/scribe/internal/base/condition"
-	"github.com/scribe-ledger/scribe/internal/base/runbook"
+	"github.com/scribe-ledger/scribe/internal/cluster/condition"
+	"github.com/scribe-ledger/scribe/internal/cluster/runbook"
 )
 
 // checkJobs reports the background jobs that keep failing, and the conditions of serving nodes that

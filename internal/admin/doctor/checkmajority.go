@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
-	"github.com/scribe-ledger/scribe/internal/base/runbook"
+	"github.com/scribe-ledger/scribe/internal/cluster/condition"
+	"github.com/scribe-ledger/scribe/internal/cluster/runbook"
 )
 
 // checkMajority reports a cluster without a leader as one finding. The finding lists the nodes that

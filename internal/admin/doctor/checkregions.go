@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
-	"github.com/scribe-ledger/scribe/internal/base/runbook"
+	"github.com/scribe-ledger/scribe/internal/cluster/condition"
+	"github.com/scribe-ledger/scribe/internal/cluster/runbook"
 )
 
 // regionBehind is a lag, in seconds, that no region reaches on an adequate link. The alert uses the

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
-	"github.com/scribe-ledger/scribe/internal/base/runbook"
+	"github.com/scribe-ledger/scribe/internal/cluster/runbook"
 )
 
 // sharedSettings lists the settings whose guarantee holds only if all members have the same value.

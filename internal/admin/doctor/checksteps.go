@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/internal/base/checklist"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
-	"github.com/scribe-ledger/scribe/internal/base/runbook"
+	"github.com/scribe-ledger/scribe/internal/cluster/checklist"
+	"github.com/scribe-ledger/scribe/internal/cluster/runbook"
 )
 
 // totalLossPage has the procedure for the loss of all disks.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
-	"github.com/scribe-ledger/scribe/internal/base/runbook"
+	"github.com/scribe-ledger/scribe/internal/cluster/runbook"
 )
 
 // reportOwner reports a node's message about a store that its cluster only reads, and reports whether

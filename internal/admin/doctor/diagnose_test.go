@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/internal/base/runbook"
+	"github.com/scribe-ledger/scribe/internal/cluster/runbook"
 )
 
 // healthy returns a cluster of three with node 1 as leader.

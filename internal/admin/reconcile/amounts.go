@@ -6,7 +6,7 @@ import (
 	"math/big"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/internal/base/integer"
+	"github.com/scribe-ledger/scribe/internal/payments/integer"
 )
 
 // An amountFinder completes the rows of a BalanceConflict with what is needed to send their payment

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scribe-ledger/scribe/internal/base/transfer"
+	"github.com/scribe-ledger/scribe/internal/payments/transfer"
 )
 
 // An operator submits the transfers with a subject after the others. A transfer must not overtake one of

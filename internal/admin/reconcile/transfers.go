@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/internal/base/integer"
-	"github.com/scribe-ledger/scribe/internal/base/transfer"
+	"github.com/scribe-ledger/scribe/internal/payments/integer"
+	"github.com/scribe-ledger/scribe/internal/payments/transfer"
 )
 
 // A TransferGroup says what an operator can do with a lost transfer.

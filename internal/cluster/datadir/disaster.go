@@ -1,7 +1,7 @@
 package datadir
 
 import (
-	"github.com/scribe-ledger/scribe/internal/base/checklist"
+	"github.com/scribe-ledger/scribe/internal/cluster/checklist"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/scribe-ledger/scribe/internal/base/condition"
+	"github.com/scribe-ledger/scribe/internal/cluster/condition"
 )
 
 // The jobs of this package's tasks that have no condition of their own.

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/base/condition"
 	"github.com/scribe-ledger/scribe/internal/base/stepwise"
+	"github.com/scribe-ledger/scribe/internal/cluster/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
 	"github.com/scribe-ledger/scribe/internal/cluster/keystore"
 	"github.com/scribe-ledger/scribe/internal/storage/ownership"

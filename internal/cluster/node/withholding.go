@@ -3,7 +3,7 @@ package node
 import (
 	"fmt"
 
-	"github.com/scribe-ledger/scribe/internal/base/checklist"
+	"github.com/scribe-ledger/scribe/internal/cluster/checklist"
 	"github.com/scribe-ledger/scribe/internal/storage/keybackup"
 )
 

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"errors"
 
-	"github.com/scribe-ledger/scribe/internal/base/evidence"
+	"github.com/scribe-ledger/scribe/internal/security/evidence"
 )
 
 type wireIndexProof struct {

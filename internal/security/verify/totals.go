@@ -3,7 +3,7 @@ package verify
 import (
 	"math/big"
 
-	"github.com/scribe-ledger/scribe/internal/base/evidence"
+	"github.com/scribe-ledger/scribe/internal/security/evidence"
 )
 
 // A Total is the exact sum of a JSON field, with the fractional digits of its most precise summand.

@@ -2,7 +2,7 @@ package gateway
 
 import (
 	"github.com/scribe-ledger/scribe/internal/admin/calljson"
-	"github.com/scribe-ledger/scribe/internal/base/position"
+	"github.com/scribe-ledger/scribe/internal/security/position"
 	"github.com/scribe-ledger/scribe/tlog"
 	"unicode/utf8"
 )

@@ -1,8 +1,8 @@
 package request
 
 import (
-	"github.com/scribe-ledger/scribe/internal/base/integer"
-	"github.com/scribe-ledger/scribe/internal/base/opfield"
+	"github.com/scribe-ledger/scribe/internal/payments/integer"
+	"github.com/scribe-ledger/scribe/internal/server/opfield"
 	"github.com/scribe-ledger/scribe/ledger/command"
 )
 

@@ -6,8 +6,8 @@ import (
 	"math"
 	"math/bits"
 
-	"github.com/scribe-ledger/scribe/internal/base/opfield"
 	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/server/opfield"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/tlog"
 )

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/scribe-ledger/scribe/internal/base/opfield"
+	"github.com/scribe-ledger/scribe/internal/server/opfield"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/tlog"
 )

@@ -6,7 +6,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/base/jsonfilter"
+	"github.com/scribe-ledger/scribe/internal/storage/jsonfilter"
 )
 
 // Type is the type of an indexed field.

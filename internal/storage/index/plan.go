@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scribe-ledger/scribe/internal/base/jsonfilter"
 	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/storage/jsonfilter"
 )
 
 // maxPlanSpans limits the combinations of listed values that a plan looks up.

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/scribe-ledger/scribe/internal/base/jsonfilter"
 	"github.com/scribe-ledger/scribe/internal/security/access"
+	"github.com/scribe-ledger/scribe/internal/storage/jsonfilter"
 )
 
 // A Query selects tuples. Eq has the values of the leading fields. From, which is inclusive, and

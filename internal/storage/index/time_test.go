@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/base/jsonfilter"
+	"github.com/scribe-ledger/scribe/internal/storage/jsonfilter"
 )
 
 // Released auditors recompute the rows of documents, so an index must read exactly these forms.

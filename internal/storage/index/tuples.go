@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/scribe-ledger/scribe/internal/base/jsonfilter"
+	"github.com/scribe-ledger/scribe/internal/storage/jsonfilter"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 

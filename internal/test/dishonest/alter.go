@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/base/listwire"
-	"github.com/scribe-ledger/scribe/internal/base/position"
+	"github.com/scribe-ledger/scribe/internal/security/position"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/internal/server/listwire"
 )
 
 // An alteration is a kind of change to a request.

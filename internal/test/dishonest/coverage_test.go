@@ -99,7 +99,7 @@ func TestEveryReportIsCovered(t *testing.T) {
 	testkit.NoError(t, err)
 	var source strings.Builder
 	for _, name := range files {
-		source.WriteString(readRepositoryFile(t, "internal/admin/books/"+filepath.Base(name)))
+		source.WriteString(readRepositoryFile(t, "internal/payments/books/"+filepath.Base(name)))
 	}
 	reports := findAll(`(?m)^func ([A-Z]\w*)\(ctx context.Context, c \*client.Client`, source.String())
 	if covered := []string{"Check", "ReadStatement"}; !slices.Equal(reports, covered) || !hasKind(Books) || !hasKind(PeriodStatement) {

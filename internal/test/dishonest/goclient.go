@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/internal/admin/books"
+	"github.com/scribe-ledger/scribe/internal/payments/books"
 	"github.com/scribe-ledger/scribe/internal/server/httpserver/servertest"
 	"github.com/scribe-ledger/scribe/tlog"
 )

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/internal/base/position"
+	"github.com/scribe-ledger/scribe/internal/security/position"
 )
 
 // start returns the seq at which a feed starts, and reports whether the ledger still has its position.

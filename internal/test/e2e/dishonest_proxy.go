@@ -20,8 +20,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/base/listwire"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
+	"github.com/scribe-ledger/scribe/internal/server/listwire"
 )
 
 // A DishonestProxy is an http.RoundTripper that tampers with a client's traffic. It remembers every

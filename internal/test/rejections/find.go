@@ -36,7 +36,7 @@ var (
 var rules = map[string]rule{
 	"client":                       {verdicts: proofVerdicts},
 	"internal/admin/audit":         auditRule,
-	"internal/admin/books":         auditRule,
+	"internal/payments/books":      auditRule,
 	"internal/security/cosig":      formatRule,
 	"internal/security/erasure":    formatRule,
 	"internal/security/stateproof": formatRule,

@@ -8,7 +8,7 @@ import (
 
 // TestNoCommandAssumesTheReservedPrefix checks that commands and clients ask the ledger for its reserved prefix.
 func TestNoCommandAssumesTheReservedPrefix(t *testing.T) {
-	checked := []string{"client", "cmd/scribe", "embedded", "internal/admin", "internal/server/gateway"}
+	checked := []string{"client", "cmd/scribe", "embedded", "internal/admin", "internal/payments", "internal/server/gateway"}
 	exempt := []string{
 		"client/admin_caller.go",        // for a node that does not report the prefix
 		"cmd/scribe/key_access.go",      // the help of --reserved-prefix

@@ -11,7 +11,7 @@ import (
 // package plaintext, because a user may have saved that file on Windows.
 func TestUserFilesAreDecoded(t *testing.T) {
 	checked := []string{
-		"client", "cmd", "httpapi", "witness", "internal/admin", "internal/base", "internal/security",
+		"client", "cmd", "httpapi", "witness", "internal/admin", "internal/base", "internal/payments", "internal/security",
 		"internal/server", "internal/storage/objopen",
 	}
 	exempt := []string{
@@ -26,7 +26,7 @@ func TestUserFilesAreDecoded(t *testing.T) {
 		"internal/server/wiring/location.go", "cmd/scribe/audit_tamper.go", "internal/admin/audit", "internal/admin/doctor/localdir.go",
 		"internal/admin/doctor/pack.go", "internal/admin/fsck", "internal/admin/inspect",
 		"internal/security/signer/sources.go", "internal/security/trust/hashes.go",
-		"cmd/scribe/read_readers.go", "internal/base/readlog",
+		"cmd/scribe/read_readers.go", "internal/security/readlog",
 		"cmd/scribe-node/coredump_linux.go", "internal/security/signer/checkpointuse.go",
 	}
 	readsFile := regexp.MustCompile(`\b(os\.Open|os\.ReadFile|vfs\.ReadFile)\b`)

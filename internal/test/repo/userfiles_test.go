@@ -8,7 +8,7 @@ import (
 
 // TestUsersFilesGoThroughUserfile checks that no command or client writes a user's file by itself.
 func TestUsersFilesGoThroughUserfile(t *testing.T) {
-	checked := []string{"client", "cmd/scribe", "embedded", "internal/admin", "internal/security/certs", "internal/security/trust"}
+	checked := []string{"client", "cmd/scribe", "embedded", "internal/admin", "internal/payments", "internal/security/certs", "internal/security/trust"}
 	exempt := []string{
 		// These write into a data directory, or into a copy of one.
 		"cmd/scribe/audit_tamper.go", "cmd/scribe/key_recover.go", "internal/admin/audit/export.go",

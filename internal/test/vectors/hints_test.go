@@ -3,7 +3,7 @@ package vectors
 import (
 	"strconv"
 
-	"github.com/scribe-ledger/scribe/internal/base/jsonfilter"
+	"github.com/scribe-ledger/scribe/internal/storage/jsonfilter"
 )
 
 // A hintVector is a filter and the hint that a node sends for it.

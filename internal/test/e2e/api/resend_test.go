@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/scribe-ledger/scribe/internal/base/listwire"
+	"github.com/scribe-ledger/scribe/internal/server/listwire"
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 )

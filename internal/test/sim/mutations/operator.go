@@ -52,7 +52,7 @@ func operatorMutations() []Mutation {
 			Edit{File: "internal/admin/failback/roles.go", In: "func FormerRole(",
 				Old: "case lost != nil && lost.Voter, ", New: "case "}),
 		mutation(120, "position-is-only-a-seq", "a watch resumes at the same seq of another history",
-			Edit{File: "internal/base/position/position.go", In: "func (p Position) Check(",
+			Edit{File: "internal/security/position/position.go", In: "func (p Position) Check(",
 				Old: "After(p.Size-1, leaf) != p", New: "After(p.Size-1, leaf).Size != p.Size"}),
 		{Bug: 121, Name: "doctor-counts-one-majority", What: "scribe doctor counts the old and new voters of an unfinished change as one set",
 			Edits: []Edit{{File: "internal/admin/doctor/checkmajority.go", In: "func describeLostMajority(",

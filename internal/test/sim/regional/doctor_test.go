@@ -11,8 +11,8 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/doctor"
-	"github.com/scribe-ledger/scribe/internal/base/checklist"
-	"github.com/scribe-ledger/scribe/internal/base/runbook"
+	"github.com/scribe-ledger/scribe/internal/cluster/checklist"
+	"github.com/scribe-ledger/scribe/internal/cluster/runbook"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/tier/archive"
 )

@@ -3,7 +3,7 @@ package runbook
 import (
 	"strings"
 
-	"github.com/scribe-ledger/scribe/internal/base/condition"
+	"github.com/scribe-ledger/scribe/internal/cluster/condition"
 )
 
 // A Heading is the title of a runbook section. Its anchor appears in JSON responses and in

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/internal/base/transfer"
+	"github.com/scribe-ledger/scribe/internal/payments/transfer"
 )
 
 // Only its record keeps an id from paying twice. A set of all ids would grow with the transfers, and miss
