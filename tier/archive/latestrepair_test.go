@@ -16,7 +16,10 @@ const (
 
 // publishTwice returns a store in which cluster has published 10 and then 20 entries, and its "latest".
 func publishTwice(t *testing.T, h *history, cluster string) (*objstore.Mem, []byte) {
-	s := newClaimedStore(t, objstore.MemOptions{})
+	return publishTwiceTo(t, newClaimedStore(t, objstore.MemOptions{}), h, cluster)
+}
+
+func publishTwiceTo(t *testing.T, s *objstore.Mem, h *history, cluster string) (*objstore.Mem, []byte) {
 	for _, size := range []uint64{10, 20} {
 		p := h.publication(h.state(size))
 		p.Cluster = cluster
@@ -101,5 +104,41 @@ func TestCorruptLatestOfAnotherHistoryStays(t *testing.T) {
 		if !errors.As(err, new(*archive.ConflictError)) || string(readLatestBytes(t, s)) != "{" {
 			t.Errorf("%s: %v", name, err)
 		}
+	}
+}
+
+// A repair that trusted such reads would point "latest" at an older publication.
+func TestBitsFlippedInTransitCauseNoRepair(t *testing.T) {
+	h := newHistory().grow(30, 0)
+	var faults func(objstore.Request) objstore.Fault
+	s, intact := publishTwiceTo(t, newClaimedStore(t, objstore.MemOptions{Faults: func(q objstore.Request) objstore.Fault {
+		if faults == nil {
+			return objstore.Fault{}
+		}
+		return faults(q)
+	}}), h, ownCluster)
+
+	for seed := range uint64(200) {
+		faults = objstore.FaultMix{Flipped: 0.5}.Draw(seed)
+		if corrupt, _ := archive.FindCorruptLatest(t.Context(), s, ownCluster); corrupt != nil {
+			t.Fatalf("seed %d: an intact pointer counts as corrupt", seed)
+		}
+
+		faults = nil
+		overwriteLatest(t, s, []byte("garbage"))
+		corrupt, err := archive.FindCorruptLatest(t.Context(), s, ownCluster)
+		if corrupt == nil {
+			t.Fatalf("garbage does not count as corrupt: %v", err)
+		}
+
+		faults = objstore.FaultMix{Flipped: 0.2}.Draw(seed)
+		repairErr := corrupt.Replace(t.Context(), s, identity.LedgerID, ownCluster, h)
+		faults = nil
+		if repairErr == nil {
+			if p, err := archive.Read(t.Context(), s); err != nil || p.State.TreeSize != 20 {
+				t.Fatalf("seed %d: the repair has published %+v, %v", seed, p, err)
+			}
+		}
+		overwriteLatest(t, s, intact)
 	}
 }

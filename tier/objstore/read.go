@@ -43,32 +43,51 @@ func GetSealed(ctx context.Context, s Store, o *SealedObject, off, n int64) (*Re
 	return r, nil
 }
 
-// ReadAll returns an object's content and attributes, using one request. It returns ErrTooLarge if
-// the object exceeds limit bytes, and ErrMismatch if the content does not match the stored SHA-256.
+// errCorruptInTransit is not an ErrMismatch, because callers repair or skip a corrupt object.
+var errCorruptInTransit = errors.New("the bytes were corrupted in transit")
+
+// ReadAll returns an object's content and attributes, usually with one request. It returns ErrTooLarge
+// if the object exceeds limit bytes, and ErrMismatch if the stored content does not match its SHA-256.
+// Corruption in transit is a temporary error.
 func ReadAll(ctx context.Context, s Store, key string, limit int64) ([]byte, Object, error) {
+	first, o, err := readUnchecked(ctx, s, key, limit)
+	if err != nil || matchesSHA256(first, o) {
+		return first, o, err
+	}
+
+	// Only a corrupt object returns the same wrong bytes twice.
+	second, o, err := readUnchecked(ctx, s, key, limit)
+	switch {
+	case err != nil || matchesSHA256(second, o):
+		return second, o, err
+	case bytes.Equal(first, second):
+		return nil, o, permanentError("get", key, ErrMismatch)
+	}
+	return nil, o, &Error{Op: "get", Key: key, Temporary: true, Err: errCorruptInTransit}
+}
+
+// readUnchecked is one request of ReadAll.
+func readUnchecked(ctx context.Context, s Store, key string, limit int64) ([]byte, Object, error) {
 	r, err := s.Get(ctx, key, 0, Rest)
 	if err != nil {
 		return nil, Object{}, err
 	}
-	data, err := readAll(r, key, limit)
+	if r.Length > limit {
+		return nil, r.Object, errors.Join(permanentError("get", key, ErrTooLarge), r.Close())
+	}
+
+	data := make([]byte, r.Length)
+	_, err = io.ReadFull(r, data)
 	if err = errors.Join(err, r.Close()); err != nil {
 		return nil, r.Object, err
 	}
 	return data, r.Object, nil
 }
 
-func readAll(r *Reader, key string, limit int64) ([]byte, error) {
-	if r.Length > limit {
-		return nil, permanentError("get", key, ErrTooLarge)
-	}
-	data := make([]byte, r.Length)
-	if _, err := io.ReadFull(r, data); err != nil {
-		return nil, err
-	}
-	if sum := sha256.Sum256(data); r.Object.SHA256 != nil && !bytes.Equal(sum[:], r.Object.SHA256) {
-		return nil, permanentError("get", key, ErrMismatch)
-	}
-	return data, nil
+// matchesSHA256 reports whether data has the SHA-256 of o, or o has none.
+func matchesSHA256(data []byte, o Object) bool {
+	sum := sha256.Sum256(data)
+	return o.SHA256 == nil || bytes.Equal(sum[:], o.SHA256)
 }
 
 // PutSame is an idempotent Put: it also succeeds if an earlier attempt or another uploader already
