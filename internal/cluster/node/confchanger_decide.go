@@ -24,6 +24,7 @@ type membershipFacts struct {
 
 	isAnyPending bool // the newest configuration is not committed, or is joint
 	isInEffect   bool // the present members are the wanted ones
+	wasInEffect  bool // this leader has had the wanted members since the request arrived
 	isStarted    bool // this leader has begun to vacate a slot for the join
 	// vacates indicates that a join must first remove the dead voter whose ID or address it requests.
 	vacates bool
@@ -87,6 +88,10 @@ var errSelfJoin = &nodeapi.ChangeError{Problem: nodeapi.Conflict, Reason: "a rem
 // decideMembership returns the next step of a change. The first case that matches applies.
 func decideMembership(f *membershipFacts) membershipDecision {
 	switch {
+	case f.wasInEffect:
+		// A later change may have undone this one while it awaited its confirmation. A removal that ran
+		// again would remove the successor of its node.
+		return membershipDecision{step: confirmChange}
 	case f.isStarted && f.isAnyPending:
 		// The slot is not free until the removal is complete, so the join would still look invalid.
 		return membershipDecision{step: waitForChange}

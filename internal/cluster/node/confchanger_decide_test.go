@@ -36,6 +36,7 @@ func TestDecideMembership(t *testing.T) {
 		{"another change is pending", facts{op: leave, isAnyPending: true}, nil, waits, ""},
 		{"the pending change has the wanted members", facts{op: leave, isAnyPending: true, isInEffect: true}, nil, waits, ""},
 		{"already in effect", facts{op: leave, isInEffect: true}, nil, confirms(nil), ""},
+		{"in effect, and then undone by a join", facts{op: leave, wasInEffect: true}, nil, confirms(nil), ""},
 		{"invalid", facts{op: leave, targetErr: objection, isAnyPending: true}, nil, confirms(objection), ""},
 		{"late reclaim", facts{op: join, isLateReclaim: true, vacates: true}, nil, rejects(errSelfJoin), ""},
 

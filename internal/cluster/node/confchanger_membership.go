@@ -38,6 +38,9 @@ func (cc *confChanger) advanceMembership(c *confChange, st *raft.Status) (finish
 	case rejectChange:
 		return true, decision.outcome
 	case confirmChange:
+		if decision.outcome == nil {
+			c.inEffectTerm = st.Term
+		}
 		return cc.confirmOutcome(c, st, decision.outcome)
 	case proposeChange:
 		return cc.proposeMembers(c, st, target, replaced)
@@ -55,6 +58,7 @@ func (cc *confChanger) gatherFacts(c *confChange, st *raft.Status) membershipFac
 		op:              c.Op,
 		waited:          cc.timeSince(c.queuedAt),
 		isAnyPending:    st.MembersPending,
+		wasInEffect:     c.inEffectTerm == st.Term,
 		isStarted:       c.started,
 		isLateReclaim:   isReclaim && !isMember && !c.started,
 		hasPrivateKeys:  isKeyStorePrivate && cc.ledger.Erasure().Revision > 0,

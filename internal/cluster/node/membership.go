@@ -101,6 +101,7 @@ type confChange struct {
 	started      bool
 	startTerm    uint64   // the term in which a transfer was started
 	proposedTerm uint64   // the term in which this node proposed it, or 0
+	inEffectTerm uint64   // the term in which this node, as the leader, found it in effect, or 0
 	read         *Pending // confirms an outcome that needs no log entry; nil until it is needed
 	// The tick and term at which this leader first checked the quorum for the change.
 	checkedAt, checkTerm uint64
