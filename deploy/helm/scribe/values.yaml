@@ -80,8 +80,8 @@ backup:
   # default to those in settings.tier.s3. Setting sse also drops the inherited key id.
   s3: {}
   secrets:
-    # Has backup.key, an access key with the backup role, or with the admin role below feature
-    # level 8. Required if the ledger has access keys.
+    # Has backup.key, an access key with the backup role.
+    # Required if the ledger has access keys.
     accessKey: ""
     # Has admin.key, for the job that replays erasures after a restore, which the backup role cannot
     # do. The nightly job does not mount it. If empty, the replay uses backup.key.
@@ -125,8 +125,8 @@ auditor:
   # An existing claim whose directory "logs" has the clients' answer logs, readable by the pod's user.
   answersClaim: ""
   secrets:
-    # Has audit.key, an access key with the confirmer role, or with the reader role below feature
-    # level 8. Required if the ledger has access keys.
+    # Has audit.key, an access key with the confirmer role.
+    # Required if the ledger has access keys.
     accessKey: ""
     # Has auditor.private, from `scribe audit keygen`. If empty, the auditor confirms nothing.
     cosignKey: ""
