@@ -21,9 +21,6 @@ var (
 	// ErrMembershipPending indicates that a membership change is in progress, or that the leader
 	// has not yet committed an entry of its term. The call may be retried.
 	ErrMembershipPending = errors.New("raft: a membership change is in progress")
-	// ErrUnsupported indicates an unsupported message kind. The Core supports all current kinds;
-	// the error is kept for callers that distinguish it from ErrRejected.
-	ErrUnsupported = errors.New("raft: message kind is not supported")
 	// ErrInvalidState indicates that the durable state is inconsistent or that the caller violated
 	// the Ready/Advance contract. The process must stop, because continuing could lose acknowledged
 	// writes.

@@ -146,7 +146,7 @@ func (s *scenario) deliver(args []string) error {
 	for _, m := range now {
 		fmt.Fprintln(&s.out, describeMessage(m))
 		n := s.nodes[m.To]
-		if err := n.core.Step(m); errors.Is(err, ErrRejected) || errors.Is(err, ErrUnsupported) {
+		if err := n.core.Step(m); errors.Is(err, ErrRejected) {
 			fmt.Fprintf(&s.out, "  %v\n", err)
 		} else if err != nil {
 			return err

@@ -19,10 +19,6 @@ type Locking interface {
 // Probing is implemented by stores whose server may not provide the Store guarantees. All other
 // stores enforce the guarantees themselves.
 type Probing interface {
-	// ProbeChecksum sends a body with a wrong checksum and reports whether the server rejected it.
-	//
-	// Deprecated: Preflight does not test checksums.
-	ProbeChecksum(ctx context.Context, key string) (refused bool, err error)
 	// PutInParts is like Put but always uses a multipart upload.
 	PutInParts(ctx context.Context, key string, body Body, opts PutOptions) (Object, error)
 }
@@ -35,7 +31,7 @@ type Probing interface {
 func Preflight(ctx context.Context, s Store, token string, wantLock bool, sleep func(context.Context, time.Duration) error,
 ) (Report, error) {
 	p := preflight{s: s, retry: Retry{Tries: 4, Backoff: probeBackoff, Sleep: sleep}, dir: ScratchPrefix + token,
-		report: Report{Store: s.Name(), Checksums: true, LockWanted: wantLock}}
+		report: Report{Store: s.Name(), LockWanted: wantLock}}
 	err := CheckKey(p.dir + "/x")
 	for _, step := range []func(context.Context) error{p.checkPuts, p.checkRanges, p.checkReplace, p.checkList, p.checkObjectLock} {
 		if err == nil {
@@ -98,7 +94,6 @@ type putFunc func(context.Context, string, Body, PutOptions) (Object, error)
 // store is reachable.
 func (p *preflight) checkPuts(ctx context.Context) (err error) {
 	p.report.ConditionalPuts, err = p.checkWriteOnce(ctx, "put", p.s.Put)
-	p.report.ConditionalParts = p.report.ConditionalPuts
 	return err
 }
 

@@ -9,16 +9,12 @@ import (
 type Report struct {
 	Store           string
 	ConditionalPuts bool // a second put of a key is rejected, even a concurrent one
-	// Deprecated: ConditionalParts equals ConditionalPuts, which applies to objects of any size.
-	ConditionalParts bool
-	// Deprecated: Checksums is not tested, and always true.
-	Checksums  bool
-	Ranges     bool // range reads return exactly the requested bytes
-	Replaces   bool // If-Match is enforced on replace
-	Lists      bool // new objects appear in listings
-	ObjectLock bool // retention is enforced
-	LockWanted bool
-	Left       []string // scratch objects that could not be deleted
+	Ranges          bool // range reads return exactly the requested bytes
+	Replaces        bool // If-Match is enforced on replace
+	Lists           bool // new objects appear in listings
+	ObjectLock      bool // retention is enforced
+	LockWanted      bool
+	Left            []string // scratch objects that could not be deleted
 }
 
 // Lacks returns the names of the wanted capabilities that the store lacks.

@@ -1,8 +1,6 @@
 package node
 
 import (
-	"errors"
-
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
@@ -64,7 +62,7 @@ func (cc *confChanger) proposeAutomatic() error {
 		cc.logReplacement(replaced)
 		cc.publisher.publish()
 		return nil
-	case isProposalPostponed(err), errors.Is(err, raft.ErrUnsupported):
+	case isProposalPostponed(err):
 		// A later turn derives the change again. Returning the error would stop the node.
 		return nil
 	}

@@ -63,7 +63,7 @@ func (r *frameRouter) handleFrames(frames []frame) error {
 		}
 		err := r.raft.core.Step(f.message)
 		switch {
-		case errors.Is(err, raft.ErrRejected), errors.Is(err, raft.ErrUnsupported):
+		case errors.Is(err, raft.ErrRejected):
 			r.metrics.rejectedMessages.Inc()
 		case err != nil:
 			return err

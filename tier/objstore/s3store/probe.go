@@ -4,10 +4,8 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"errors"
 	"fmt"
 	"math"
-	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -44,19 +42,6 @@ func (s *Store) MaxObjectBytes() int64 {
 		return math.MaxInt64
 	}
 	return maxPutBytes
-}
-
-// ProbeChecksum implements [objstore.Probing].
-//
-// Deprecated: Preflight does not test checksums.
-func (s *Store) ProbeChecksum(ctx context.Context, key string) (bool, error) {
-	body := objstore.BytesBody([]byte("hashed"))
-	body.Again = strings.NewReader("posted")
-	_, err := s.Replace(ctx, key, body, "", objstore.PutOptions{})
-	if errors.Is(err, objstore.ErrMismatch) {
-		return true, nil
-	}
-	return false, err
 }
 
 // PutInParts implements [objstore.Probing].
