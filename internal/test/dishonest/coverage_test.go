@@ -34,6 +34,7 @@ var unverifiedMethods = map[string]string{
 		DescribeSubject Document FetchBundle FetchKeyChanges FetchProof FetchVerifiers FindErasedPuts FindErasedSubjects
 		FindNamesakes FindWriterPrefixes Health HeldSubjects Indexes Keys ListKeys Members Outcome Ping PlaintextVersions
 		Retentions SearchPlaintext Status Subjects Tenant Tenants TierStatus Uncovered`,
+	"is proven, but only Go has it, and package e2e/forward tests it against a false claim": `ReservedPrefix`,
 	"is an operator's request, whose response has no proof": `AddIndex AddKey BackUpKeyStore CloseTenant
 		CloseTenantWithProgress Compact ConfirmBackup ConfirmUpgrade CreateTenant CreateTenantIfAbsent
 		CreateTenantWithOptions Demote DropIndex Expire Failback Failover ForceLeave Hold HoldTenant InspectStores Join
@@ -95,7 +96,7 @@ func TestEveryGatewayRouteIsCovered(t *testing.T) {
 }
 
 func TestEveryReportIsCovered(t *testing.T) {
-	files, err := filepath.Glob("../../admin/books/*.go")
+	files, err := filepath.Glob("../../payments/books/*.go")
 	testkit.NoError(t, err)
 	var source strings.Builder
 	for _, name := range files {

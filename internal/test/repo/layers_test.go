@@ -295,7 +295,7 @@ func TestFileAccessGoesThroughVFS(t *testing.T) {
 	exempt := []string{
 		"vfs", "internal/base/socket",
 		// These work on the operator's files or on the network, not on a node's data.
-		"cmd", "client", "httpapi", "internal/admin", "internal/security/certs",
+		"cmd", "client", "httpapi", "internal/admin", "internal/payments/books", "internal/security/certs",
 		"internal/base/httppool", "internal/base/reload", "internal/base/userfile", "internal/storage/objopen", "internal/storage/readonly",
 		"internal/cluster/discovery/finder_udp.go", "internal/cluster/discovery/sockopt_unix.go",
 		"embedded/open.go",                     // reads the memory limit
