@@ -12,6 +12,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 )
 
 // upgradeCmd implements scribe upgrade.
@@ -27,7 +28,9 @@ func newUpgradeCommand(run *runner, conn *connector, out *printer) *cobra.Comman
 		Short: "Show the progress of a cluster upgrade",
 		Long: `Upgrade shows the version of each member, which members each new feature is
 waiting for, and the next step. It changes nothing. Members are upgraded one at
-a time, and each can be downgraded until you run scribe upgrade confirm.`,
+a time, and each can be downgraded until you run scribe upgrade confirm.
+A cluster below feature level 10 must not be upgraded node by node, and has no
+way back once its level has risen.`,
 		Example: `  scribe upgrade
   scribe upgrade --json`,
 		Args: cobra.NoArgs,
@@ -110,6 +113,9 @@ func upgradeSummary(s *client.Status) string {
 	switch u := s.Upgrade; {
 	case u == nil:
 		return fmt.Sprintf("The cluster is at feature level %d.", s.Level)
+	case u.State == "rolling" && s.Level < identity.Floor:
+		return fmt.Sprintf("The cluster is at feature level %d, but this release needs level %d. Do not continue node by node. "+
+			"Take a backup, which will be the only way back. Next: %s.", s.Level, identity.Floor, identity.FloorRemedies)
 	case u.State == "rolling":
 		return fmt.Sprintf("Upgrade from level %d to %d: %d of %d members are upgraded. Next: start the new version on %s.", s.Level,
 			u.TargetLevel, len(s.Members)-len(u.WaitsFor), len(s.Members), humanize.Nodes(u.WaitsFor))

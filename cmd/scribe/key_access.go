@@ -140,7 +140,7 @@ before a tenant is created, where closing that tenant would not erase the value.
 	cmd.Flags().BoolVar(&kc.key.OpenTenants, "open-tenants", false,
 		"without --tenant, allow writes only under the prefixes of tenants that exist and are not closed")
 	cmd.Flags().BoolVar(&kc.key.NeighborProofs, "neighbor-proofs", false,
-		"with --prefix, allow the proofs that older clients need, which reveal adjacent keys outside the prefixes")
+		"with --prefix, allow the proofs that an archive reader serves, which reveal adjacent keys outside the prefixes")
 	cmd.Flags().StringVar(&kc.expires, "expires", "",
 		"expiry `TIME`: a duration such as 90d or 12h, or a date such as 2027-01-31 (default never)")
 	cmd.Flags().BoolVar(&kc.key.Certificate, "certificate", false,

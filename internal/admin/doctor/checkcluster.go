@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/cluster/condition"
@@ -246,6 +247,19 @@ func lastContactSuffix(m client.Member) string {
 func (d *diagnosis) reportPartitioned(evidence string) {
 	d.addFinding(Warning, runbook.MemberDown, "a node is running, but has no contact with the leader", evidence,
 		Step{"On its machine, check why it cannot reach the other raft ports", logCommand})
+}
+
+// upgradeAdvice is adviceFor for members with different releases. at is the flag that names the endpoint.
+func (d *diagnosis) upgradeAdvice(at string) (problem string, _ []Step) {
+	const belowFloor = "the cluster is below the feature level that this release needs"
+	switch {
+	case d.best == nil || d.best.Status.Level >= identity.Floor:
+		return "a member runs an older version", []Step{{"Install the newer version on that node, and restart it", "systemctl restart scribe"}}
+	case d.best.Status.Upgrade != nil && d.best.Status.Upgrade.State == "unconfirmed":
+		return belowFloor, []Step{{"Take a backup, which will be the only way back, and confirm the upgrade", "scribe upgrade confirm" + at}}
+	}
+	return belowFloor, []Step{{"Do not continue node by node. Take a backup, which will be the only way back. Then " +
+		identity.FloorRemedies + ". Check with", "scribe upgrade" + at}}
 }
 
 func (d *diagnosis) checkUpgrade() {

@@ -243,7 +243,7 @@ func (d *diagnosis) adviceFor(h runbook.Heading, id uint64, url string) (problem
 		}
 		return "two ledgers have the same cluster.name", []Step{{"List this ledger's members before you stop or rename the other ledger", "scribe status" + at}}
 	case runbook.Upgrade:
-		return "a member runs an older version", []Step{{"Install the newer version on that node, and restart it", "systemctl restart scribe"}}
+		return d.upgradeAdvice(at)
 	case runbook.IndexStalled:
 		return "an index cannot be built", []Step{{"Remove the cause, and watch the progress", "scribe index list" + at}}
 	case runbook.CompactionStuck:
@@ -273,7 +273,7 @@ func (d *diagnosis) adviceFor(h runbook.Heading, id uint64, url string) (problem
 			[]Step{{"Restore access to the key service, and restart no member meanwhile. The node retries by itself; check", "scribe doctor" + at}}
 	case runbook.KeyWrapping:
 		if n := d.nodeByID(id); n != nil && !n.Health.hasCondition(condition.SigningKeyLocked) {
-			return "a signing key is still stored in plaintext", []Step{{"Once every member is upgraded, confirm the upgrade", "scribe upgrade confirm" + at}}
+			return "a signing key is still stored in plaintext", []Step{{"The node retries by itself. On its machine, check why it fails", logCommand}}
 		}
 		return "a node cannot unwrap its signing key", []Step{{"Give the node the master key that wrapped it, and have the node reload it; " +
 			"if that key is lost, follow the runbook", "systemctl kill -s HUP scribe"}}

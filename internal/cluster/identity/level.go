@@ -9,6 +9,11 @@ const Level = 10
 // level, but replicates to no binary below the floor, and its leader raises the cluster to it.
 const Floor = 10
 
+// FloorRemedies names the two ways for a cluster to reach Floor. Continuing node by node is not one:
+// the second upgraded member would raise the level, and leave the older members behind.
+const FloorRemedies = "either start the former release again, upgrade every member to 0.9.0 and run scribe upgrade confirm, " +
+	"or stop all members and start them under this release"
+
 // These levels add fields to IDENTITY. A directory below the floor can get those fields from an
 // offline command or from another member's call. Its format then rises no further than the fields
 // require, so that its former release can still open it.

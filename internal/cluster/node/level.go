@@ -83,9 +83,8 @@ func (f *floorMonitor) tick() {
 		f.health.floorFault.Store(nil)
 		return
 	}
-	fault := condition.Report{Code: condition.Outdated, Message: fmt.Sprintf("this release needs feature level %d, but %s; "+
-		"either start this node's former release again, upgrade every member to 0.9.0 and run scribe upgrade confirm, "+
-		"or stop all members and start them under this release", identity.Floor, cause)}
+	fault := condition.Report{Code: condition.Outdated, Message: fmt.Sprintf("this release needs feature level %d, but %s; %s",
+		identity.Floor, cause, identity.FloorRemedies)}
 	if was := f.health.floorFault.Swap(&fault); was == nil || *was != fault {
 		f.opts.Logger.Error(fault.Message)
 	}

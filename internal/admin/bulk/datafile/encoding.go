@@ -62,10 +62,11 @@ func (r *reader) decodeText(in io.Reader) error {
 	if err != nil {
 		return err
 	}
+	r.hasUTF8Mark = bytes.HasPrefix(head, []byte(byteOrderMark))
 	switch {
 	case hasUTF16Mark(head):
 		r.Encoding = "UTF-16"
-	case unmarked == unicode.UTF8 || bytes.HasPrefix(head, []byte(byteOrderMark)):
+	case unmarked == unicode.UTF8 || r.hasUTF8Mark:
 		// The UTF-8 decoder would replace the invalid bytes that checkText reports.
 		r.Encoding, unmarked = "", encoding.Nop
 	}
@@ -106,6 +107,10 @@ func (r *reader) checkText(text []byte) error {
 	near := text[bytes.LastIndexAny(text[:at], "\",;\t\r\n")+1:]
 	if end := bytes.IndexAny(near, "\",;\t\r\n"); end >= 0 {
 		near = near[:end]
+	}
+	if r.hasUTF8Mark {
+		return fmt.Errorf("%s is not UTF-8, but the file's byte-order mark says that it is, and overrides --encoding; "+
+			"import parts with different encodings separately", quoteExcerpt(string(near)))
 	}
 	if r.Encoding == "" {
 		return fmt.Errorf("%s is not UTF-8; name the file's encoding, such as --encoding windows-1252", quoteExcerpt(string(near)))
