@@ -109,14 +109,15 @@ type ReadOptions struct {
 // reader converts the contents of one file to records.
 type reader struct {
 	ReadOptions
-	in        *bufio.Reader // UTF-8, unless the encoding was misidentified
-	stem      string        // file name without directory and extension
-	extension string        // in lower case, without that of a compression
-	rows      int
-	isTable   bool
-	detected  byte // the separator of a CSV or TSV file
-	noted     map[string]bool
-	each      func(Record) error
+	in          *bufio.Reader // UTF-8, unless the encoding was misidentified
+	stem        string        // file name without directory and extension
+	extension   string        // in lower case, without that of a compression
+	hasUTF8Mark bool          // the file begins with the byte-order mark of UTF-8
+	rows        int
+	isTable     bool
+	detected    byte // the separator of a CSV or TSV file
+	noted       map[string]bool
+	each        func(Record) error
 
 	listAdvice string // names the lists within the first JSON object, if it has any
 	isWrapper  bool   // the first object has nothing but such a list

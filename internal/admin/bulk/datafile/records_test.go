@@ -136,7 +136,7 @@ func TestReadRejectsInvalidFiles(t *testing.T) {
 		{text: encoded(t, charmap.Windows1252, clean), wantMessage: `line 2: "Zo\xeb" is not UTF-8`},
 		{text: "N\xba\n1", key: "{Nº}", wantMessage: "--encoding"},
 		{text: "id\n\xe9\n", o: ReadOptions{Encoding: "utf-8"}, wantMessage: "--encoding"},
-		{text: byteOrderMark + "id\n\xe9\n", o: ReadOptions{Encoding: "1252"}, wantMessage: "is not UTF-8"},
+		{text: byteOrderMark + "id\n\xe9\n", o: ReadOptions{Encoding: "1252"}, wantMessage: "is not UTF-8, but the file's byte-order mark"},
 		{text: "\xff\xfei\x00d\x00\n\x00\x00\xd8\n\x00", wantMessage: "not valid UTF-16; check the file's byte-order mark or --encoding"},
 		{text: encoded(t, utf32.UTF32(utf32.LittleEndian, utf32.UseBOM), clean), wantMessage: "iconv"},
 		{text: encoded(t, utf32.UTF32(utf32.BigEndian, utf32.UseBOM), clean), wantMessage: "iconv"},
