@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/cluster/condition"
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/runbook"
 )
 

@@ -389,7 +389,7 @@ func TestPureCores(t *testing.T) {
 func TestVerifiersArePure(t *testing.T) {
 	allowed := strings.Fields(`bytes cmp crypto/sha256 encoding/base64 encoding/binary encoding/hex encoding/json errors fmt
 		io maps math/big reflect regexp slices sort strconv strings time unicode/utf8 golang.org/x/mod/sumdb/note
-		github.com/go-json-experiment/json github.com/go-json-experiment/json/jsontext`)
+		encoding/json/v2 encoding/json/jsontext`)
 	impure := regexp.MustCompile(`\b(time\.(Now|Since|Until|After|Sleep|Tick|New|Lo)|fmt\.(Print|Scan))\w*`)
 	for _, f := range sourceFiles(t) {
 		if f.isTest || f.pkg != "internal/security/verify" && f.pkg != "internal/security/stateproof" {

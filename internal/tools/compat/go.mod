@@ -1,6 +1,6 @@
 module github.com/scribe-ledger/scribe/internal/tools/compat
 
-go 1.26.0
+go 1.27.0
 
 tool (
 	github.com/oasdiff/oasdiff
