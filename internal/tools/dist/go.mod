@@ -1,6 +1,6 @@
 module github.com/scribe-ledger/scribe/internal/tools/dist
 
-go 1.27.0
+go 1.26.4
 
 require (
 	github.com/CycloneDX/cyclonedx-go v0.9.3
