@@ -10,6 +10,7 @@ import (
 func TestRepeatedFields(t *testing.T) {
 	for fields, wantsError := range map[string]bool{
 		`"op":"add","key":"a","amount":5,"amount":"5"`:               false,
+		`"op":"add","key":"a","amount":5,"amount":"\u0035"`:          false,
 		`"op":"delete","key":"a","key":"\u0061"`:                     false,
 		`"op":"delete","key":"a","min":null,"MIN":null`:              false,
 		`"op":"put","key":"a","json":[1, 2],"json":[1,2]`:            false,

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"math/big"
 	"reflect"
-	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/payments/integer"
 )
@@ -48,7 +47,13 @@ func (v *Integer) String() string {
 func (*Integer) Type() string { return "integer" }
 
 // UnmarshalJSON accepts an integer or a string. It rejects null, which would remove a bound.
-func (v *Integer) UnmarshalJSON(data []byte) error { return v.Set(strings.Trim(string(data), `"`)) }
+func (v *Integer) UnmarshalJSON(data []byte) error {
+	var text string
+	if json.Unmarshal(data, &text) != nil {
+		text = string(data) // a number
+	}
+	return v.Set(text)
+}
 
 // DescribeJSON implements Scalar.
 func (*Integer) DescribeJSON() string {
