@@ -1,7 +1,5 @@
 ## Extended tests
 
-# The interop module needs a newer Go than the main module. The go command downloads it.
-INTEROP_GO ?= GOTOOLCHAIN=go1.27.3 $(GO)
 QUIET ?= 1h
 
 .PHONY: packages
@@ -163,6 +161,6 @@ regions: ## test regions over slow links at full size: lag, backlog, failover an
 
 .PHONY: interop
 interop: build ## check real clusters with Tessera, torchwood, litewitness and sumdb; INTEROP takes flags of go test
-	$(INTEROP_GO) build -C internal/test/interop -o ../../../$(BIN)/interop/ tool
-	$(INTEROP_GO) vet -C internal/test/interop ./...
-	$(INTEROP_GO) test -C internal/test/interop -count 1 -parallel 8 -timeout 20m $(INTEROP)
+	$(GO) build -C internal/test/interop -o ../../../$(BIN)/interop/ tool
+	$(GO) vet -C internal/test/interop ./...
+	$(GO) test -C internal/test/interop -count 1 -parallel 8 -timeout 20m $(INTEROP)

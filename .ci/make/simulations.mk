@@ -55,5 +55,5 @@ list-fuzz-targets: ## list the fuzz targets, as DIRECTORY:NAME
 fuzz: ## run every fuzz target, or those in FUZZ, for FUZZTIME (60s)
 	@set -e; for target in $(FUZZ); do \
 	  echo "$$target"; \
-	  .ci/fuzz $(GO) test -C "$${target%:*}" -run '^$$' -fuzz "^$${target#*:}$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 1s; \
+	  $(GO) test -C "$${target%:*}" -run '^$$' -fuzz "^$${target#*:}$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 1s; \
 	done

@@ -6,8 +6,8 @@
 //   - golang.org/x/mod/sumdb: signed notes, trees and tiles
 //   - filippo.io/torchwood: the client, portable proofs, policies and the litewitness program
 //
-// It is a separate module, so that the ledger depends on none of them. It contains only tests, and
-// torchwood requires Go 1.27. The tests run the binaries in .bin, which the Makefile builds first:
+// It is a separate module, so that the ledger depends on none of them. It contains only tests.
+// They run the binaries in .bin, which the Makefile builds first:
 //
 //	make interop                             # everything
 //	make interop INTEROP=-short              # a tenth of the proofs

@@ -172,18 +172,3 @@ func TestNightlyRotates(t *testing.T) {
 		}
 	}
 }
-
-func TestFuzzExcusesOnlyItsOwnDeadline(t *testing.T) {
-	c := newSampleCheckout(t)
-	const heading = "--- FAIL: FuzzParse (30.20s)\n"
-	for output, status := range map[string]int{
-		heading + "    context deadline exceeded\nFAIL\nexit status 1\n":                                  0,
-		heading + "    parse_test.go:9: context deadline exceeded\nFAIL\n":                                1,
-		heading + "    context deadline exceeded\n\n    Failing input written to testdata/fuzz/1\nFAIL\n": 1,
-		"FAIL\tparse [build failed]\n":                                                                    1,
-	} {
-		c.write("output", output)
-		c.want(status, ".ci/fuzz sh -c 'cat output; exit 1'", output)
-	}
-	c.want(0, ".ci/fuzz echo PASS", "PASS")
-}
