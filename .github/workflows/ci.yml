@@ -29,4 +29,12 @@ jobs:
       - uses: actions/setup-go@v6
         with:
           go-version-file: go.mod
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      # actions/setup-python has no builds for Debian.
+      - name: Set up Python
+        run: |
+          micromamba create -y -p /opt/python -c conda-forge python=3.15
+          echo /opt/python/bin >>"$GITHUB_PATH"
       - run: .ci/run

@@ -30,4 +30,9 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
+      # actions/setup-python has no builds for Debian.
+      - name: Set up Python
+        run: |
+          micromamba create -y -p /opt/python -c conda-forge python=3.15
+          echo /opt/python/bin >>"$GITHUB_PATH"
       - run: .ci/release-check

@@ -21,9 +21,9 @@ import psycopg
 
 from scribe_ledger import Add, AsyncClient, Client, Transfer, TransferResult
 
-Payment = tuple[int, int]  # an account, and the cents that it pays into account 0
-Send = Callable[[list[Payment]], None]  # makes one call
-AsyncSend = Callable[[Payment], Awaitable[None]]
+type Payment = tuple[int, int]  # an account, and the cents that it pays into account 0
+type Send = Callable[[list[Payment]], None]  # makes one call
+type AsyncSend = Callable[[Payment], Awaitable[None]]
 
 STATEMENT = "SELECT transfer(%s, 0, %s)"
 

@@ -2,7 +2,7 @@
 
 import sys
 from contextlib import suppress
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from pathlib import Path
 
 from scribe_ledger import Add, Client, ConditionFailedError, DeclineReason, Entry
@@ -69,7 +69,7 @@ def balances(ledger: Client, as_of: datetime) -> dict[str, int]:
 
 def month_end(year: int, month: int) -> datetime:
     """Return the last microsecond of a month in UTC."""
-    next_month = datetime(year + month // 12, month % 12 + 1, 1, tzinfo=timezone.utc)
+    next_month = datetime(year + month // 12, month % 12 + 1, 1, tzinfo=UTC)
     return next_month - datetime.resolution
 
 
@@ -88,7 +88,7 @@ def main(url: str, key_file: str) -> None:
             pay(ledger, "4", "alice", "bbo", 100)
         except LookupError as error:
             print(f"declined: {error}")
-        now = datetime.now(timezone.utc)
+        now = datetime.now(UTC)
         print("end of last month:", balances(ledger, month_end(now.year, now.month - 1)))
         print("end of this month, so far:", balances(ledger, month_end(now.year, now.month)))
 

@@ -2,7 +2,7 @@
 
 import argparse
 import hashlib
-from collections.abc import Iterator
+from collections.abc import Generator
 from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
@@ -64,7 +64,7 @@ class Copy:
         self.position: str | None = row[1]
 
     @contextmanager
-    def advance(self, position: str | None) -> Iterator[None]:
+    def advance(self, position: str | None) -> Generator[None]:
         """Commit the changes of the block together with the position."""
         if position is None:
             raise SystemExit("the server sent no position")

@@ -53,7 +53,7 @@ def encode_scalar(kind: IonType, value: Any) -> str:
     return json.dumps(value, ensure_ascii=False)
 
 
-def encode_values(reader: Generator[IonEvent, Any, None], end: IonEventType) -> Iterator[str]:
+def encode_values(reader: Generator[IonEvent, Any], end: IonEventType) -> Iterator[str]:
     """Yield the JSON of each value or field up to the end of a container or of the stream."""
     while (event := reader.send(NEXT_EVENT)).event_type is not end:
         name = "" if event.field_name is None else quote(event.field_name.text) + ":"

@@ -6,7 +6,7 @@ import socket
 import subprocess
 import sys
 import time
-from collections.abc import Iterator
+from collections.abc import Generator, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
@@ -48,7 +48,7 @@ def client(environment: None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -
 
 
 @contextmanager
-def running(command: str, *descriptors: int) -> Iterator[None]:
+def running(command: str, *descriptors: int) -> Generator[None]:
     """Run a server, and stop it as a service manager does."""
     with subprocess.Popen(command.split(), pass_fds=descriptors, start_new_session=True) as server:
         try:

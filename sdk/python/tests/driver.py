@@ -7,17 +7,18 @@ import sys
 import traceback
 from base64 import b64decode, b64encode
 from collections.abc import AsyncIterable
+from datetime import datetime
 from pathlib import Path
 from typing import Any
 
 import scribe_ledger as scribe
-from driver_support import Fields, parse_time, result_of
+from driver_support import Fields, result_of
 from rejections import record_rejections
 from relayed import RelayedCall, shift_clocks
 
 IS_ASYNC = "--async" in sys.argv
 ERROR_KINDS: list[tuple[type[Exception], str]] = [
-    (asyncio.TimeoutError, "cancelled"),
+    (TimeoutError, "cancelled"),
     (scribe.AddRejectedError, "add_rejected"),
     (scribe.ConditionFailedError, "condition_failed"),
     (scribe.UnauthenticatedError, "unauthenticated"),
@@ -48,7 +49,7 @@ def to_arguments(fields: Fields) -> Fields:
         if name in ("key", "value", "prefix", "start", "end"):
             value = b64decode(value)
         elif name in TIMES:
-            value = parse_time(value)
+            value = datetime.fromisoformat(value)
         elif name in ("amount", "min", "max"):
             value = int(value)
         elif name.endswith("_ms"):
@@ -86,7 +87,8 @@ class Driver:
 
     async def serve(self, op: str, fields: Fields) -> Any:
         if (millis := fields.pop("cancel_ms", None)) and IS_ASYNC:
-            return await asyncio.wait_for(self.serve(op, fields), millis / 1000)
+            async with asyncio.timeout(millis / 1000):
+                return await self.serve(op, fields)
         if op in ("put", "add", "delete"):
             receipt = await result_of(getattr(self.client, op)(**to_arguments(fields)))
             return {"seq": receipt.seq} | encode_balances(receipt)
@@ -256,7 +258,7 @@ class Driver:
 
     async def evidence(self, fields: Fields) -> list[Fields | None]:
         path = Path(fields.pop("path"))
-        times = {name: parse_time(fields.pop(name)) for name in TIMES if name in fields}
+        times = {name: datetime.fromisoformat(fields.pop(name)) for name in TIMES if name in fields}
         evidence = await result_of(self.client.evidence(**to_arguments(fields), **times))
         path.write_text(scribe.evidence_html(evidence), "utf-8")  # noqa: ASYNC240
         return [encode_entry(entry) for entry in evidence.records]

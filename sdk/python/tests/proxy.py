@@ -79,7 +79,7 @@ class Proxy:
         self.calls.append(call)
         return self.handle(call)
 
-    def __enter__(self) -> "Proxy":
+    def __enter__(self) -> Proxy:
         threading.Thread(target=self._server.serve_forever, args=(0.01,), daemon=True).start()
         return self
 

@@ -10,12 +10,12 @@ import json
 import time
 from collections.abc import AsyncGenerator, Callable
 from contextlib import aclosing, closing, suppress
-from datetime import timedelta
+from datetime import datetime, timedelta
 from pathlib import Path
 from typing import Any
 
 import scribe_ledger as scribe
-from driver_support import Fields, parse_time, result_of
+from driver_support import Fields, result_of
 from scribe_ledger._cursor import INVALID as INVALID_CURSOR
 
 # The methods of the client that each op calls.
@@ -72,7 +72,7 @@ class RelayedCall:
 
     def __init__(self, client: Any, call: Fields) -> None:
         self._client = client
-        times = {name: parse_time(call[name]) for name in _TIMES if name in call}
+        times = {name: datetime.fromisoformat(call[name]) for name in _TIMES if name in call}
         self._call: Fields = call | times
         self._items: list[Fields] = []
         self._result: Fields = {"items": self._items}

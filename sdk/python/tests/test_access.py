@@ -5,7 +5,7 @@ import ipaddress
 import ssl
 from collections.abc import Iterator
 from dataclasses import dataclass
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
 
@@ -24,7 +24,7 @@ ADMIN = "scribe_" + "b" * 51 + "a"
 
 def write_certificate(path: Path, name: str) -> None:
     """Write a self-signed certificate to path.pem, and its private key to path.key."""
-    key, now = ec.generate_private_key(ec.SECP256R1()), datetime.now(timezone.utc)
+    key, now = ec.generate_private_key(ec.SECP256R1()), datetime.now(UTC)
     subject = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, name)])
     address = x509.SubjectAlternativeName([x509.IPAddress(ipaddress.ip_address("127.0.0.1"))])
     validity = now - timedelta(days=1), now + timedelta(days=1)
@@ -152,7 +152,7 @@ def test_neighbor_proofs(secured: Secured, tmp_path: Path) -> None:
         client.put("near/a", "")
         client.transact(lambda tx: tx.put("near/b", json=len(list(tx.range("near/")))))
         assert client.get("near/absent") is None
-        assert next(client.range("near/", as_of=datetime.now(timezone.utc))).key == "near/a"
+        assert next(client.range("near/", as_of=datetime.now(UTC))).key == "near/a"
         assert [entry.text for entry in client.range("near/", reverse=True)] == ["1", ""]
 
 

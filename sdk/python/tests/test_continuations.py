@@ -43,7 +43,7 @@ FEEDS: dict[str, Callable[..., Iterator[Any]]] = {
     "watch": lambda client, **options: client.watch("a/", **options),
     "watch_batches": lambda client, **options: client.watch_batches("a/", **options),
 }
-Connect = Callable[[], Client]
+type Connect = Callable[[], Client]
 
 
 @pytest.fixture(scope="module")

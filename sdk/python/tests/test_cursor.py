@@ -5,7 +5,7 @@ import os
 from base64 import b64decode, b64encode
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from itertools import cycle
 from pathlib import Path
 from typing import Any
@@ -27,7 +27,7 @@ LISTS: dict[str, Callable[..., Iterator[Entry]]] = {
     "range": lambda client, **options: client.range("a/", **options),
     "history": lambda client, **options: client.history("a/h", **options),
 }
-Clients = dict[str, Client]
+type Clients = dict[str, Client]
 
 
 @pytest.mark.parametrize("vector", VECTORS, ids=lambda vector: vector["name"])
@@ -99,7 +99,7 @@ def test_cursor_continues_only_its_own_list(clients: Clients, mode: str) -> None
         {"history": True},
         {"after": ""},
         {"as_of": first.seq},
-        {"as_of": datetime(2000, 1, 1, tzinfo=timezone.utc)},
+        {"as_of": datetime(2000, 1, 1, tzinfo=UTC)},
     ]
     same: dict[str, Any] = {"eq": "m", "after": first.cursor}
     for change in changes:

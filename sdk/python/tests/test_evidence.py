@@ -4,7 +4,7 @@ import asyncio
 import json
 from collections.abc import Iterator
 from dataclasses import replace
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta, timezone
 from hashlib import sha256
 from pathlib import Path
 from typing import Any
@@ -18,7 +18,7 @@ from scribe_ledger import AsyncClient, Client, EvidenceFile, VerificationError
 from scribe_ledger.testing import Node, run_node
 
 AWKWARD = "</script><!-- \r\n\ufeff\u2028\ufeff \\1 😀"
-FUTURE = datetime(2999, 1, 1, tzinfo=timezone.utc)
+FUTURE = datetime(2999, 1, 1, tzinfo=UTC)
 VECTORS = Path(__file__).parents[2] / "testdata/checkpoint.json"
 OTHER_KEY = json.loads(VECTORS.read_bytes())[0]["keys"][0]
 

@@ -3,7 +3,7 @@
 import asyncio
 import json
 from collections.abc import Iterable, Iterator
-from datetime import date, datetime, timezone
+from datetime import UTC, date, datetime
 from decimal import Decimal
 from enum import Enum
 from typing import Any
@@ -16,7 +16,7 @@ from proxy import Call, Proxy, Reply, problem
 from scribe_ledger import AsyncClient, Client, Entry, IndexField, Put, Receipt, VerificationError
 from scribe_ledger.testing import Node, run_node
 
-LONG_AGO = datetime(2001, 1, 1, tzinfo=timezone.utc)
+LONG_AGO = datetime(2001, 1, 1, tzinfo=UTC)
 
 
 class Customer(int, Enum):

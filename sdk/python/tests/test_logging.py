@@ -8,7 +8,7 @@ import socket
 import subprocess
 import sys
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Generator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from pathlib import Path
@@ -56,7 +56,7 @@ class Outage:
 
 
 @contextmanager
-def installed(handler: logging.Handler) -> Iterator[None]:
+def installed(handler: logging.Handler) -> Generator[None]:
     """Give a handler every record of every logger."""
     root = logging.getLogger()
     level = root.level

@@ -19,7 +19,7 @@ from scribe_ledger._proofs.binary import Question
 from scribe_ledger._questions import Questions
 from scribe_ledger.testing import Node, run_node
 
-Read = Callable[[scribe.Client], object]
+type Read = Callable[[scribe.Client], object]
 
 
 def pay_twice(client: scribe.Client) -> object:

@@ -28,7 +28,7 @@ class Ledger:
     def sign(self, body: str) -> str:
         return f"— {self.origin} {b64encode(self._id + self._key.sign(body.encode())).decode()}\n"
 
-    def succeed(self, former: "Ledger") -> None:
+    def succeed(self, former: Ledger) -> None:
         """Publish a failover that kept the first entry of former."""
         body = (
             f"scribe ledger keys, version 1\norigin {self.origin}\nafter 1\ncluster 1\n"
@@ -37,7 +37,7 @@ class Ledger:
         )
         self.changes = [f"{body}\n{self.sign(body)}{former.sign(body)}"]
 
-    def restore(self, former: "Ledger", kept: int) -> None:
+    def restore(self, former: Ledger, kept: int) -> None:
         """Publish a restore that kept the first entries of former."""
         body = (
             f"scribe ledger keys, version 1\norigin {self.origin}\nafter 1\ncluster 1\n"

@@ -7,7 +7,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from contextlib import suppress
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 
 import pytest
 
@@ -21,8 +21,8 @@ RETENTION = "X-Scribe-Idempotency-Retention"
 NDJSON = {"Content-Type": "application/x-ndjson"}
 DAY = 24 * 3600
 
-Step = Callable[[Call], Reply | None]
-Write = Callable[[Client, str], object]
+type Step = Callable[[Call], Reply | None]
+type Write = Callable[[Client, str], object]
 
 WRITES: dict[str, Write] = {
     "put": lambda client, key: client.put(key, "v"),
@@ -110,7 +110,7 @@ def count_versions(client: Client, key: str) -> int:
 
 def measure_remaining(error: scribe.ScribeError) -> timedelta:
     assert error.repeat_until
-    return error.repeat_until - datetime.fromtimestamp(time.time(), timezone.utc)
+    return error.repeat_until - datetime.fromtimestamp(time.time(), UTC)
 
 
 @each_write

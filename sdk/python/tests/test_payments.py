@@ -28,7 +28,7 @@ from scribe_ledger.testing import Node, run_node
 
 ADMIN = "scribe_" + "b" * 51 + "a"
 
-Step = Callable[[Call], Reply | None]
+type Step = Callable[[Call], Reply | None]
 verifying = pytest.mark.parametrize("bank", ["admin", "tenant"], indirect=True)
 
 

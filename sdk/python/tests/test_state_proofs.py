@@ -25,7 +25,7 @@ STATE, INDEX = "POST /v1/proof/state", "GET /v1/proof/index/by-n"
 KEYS = [f"k/{i:04}" for i in range(1200)]
 LARGE = "x" * 40_000
 
-Read = Callable[[Client], Iterable[Entry | None]]
+type Read = Callable[[Client], Iterable[Entry | None]]
 READS: dict[str, tuple[Read, int]] = {  # with the number of requests
     "get": (lambda c: [c.get("k/0007")], 1),
     "absent": (lambda c: [c.get("k/0007x")], 1),

@@ -5,7 +5,7 @@ import os
 from base64 import b64encode
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
 from unittest.mock import AsyncMock, Mock
@@ -176,7 +176,7 @@ def test_lines_name_their_transfer(
 
 @pytest.mark.parametrize("vector", VECTORS, ids=lambda vector: vector["name"])
 def test_transfer_vectors(vector: dict[str, Any], monkeypatch: pytest.MonkeyPatch) -> None:
-    now, fields = datetime.now(timezone.utc), vector["line"]
+    now, fields = datetime.now(UTC), vector["line"]
     entry = Entry(fields["key"], fields["seq"], now, b"", 0, batch=Batch(**vector["batch"]))
     line = StatementLine(entry.seq, now, fields["amount"] and int(fields["amount"]), 0, entry)
     records = {

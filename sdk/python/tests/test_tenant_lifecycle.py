@@ -5,7 +5,7 @@ import json
 import os
 from base64 import b64encode
 from collections.abc import Iterator
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from typing import Any
 
 import httpx
@@ -123,7 +123,7 @@ def test_lost_responses(admin: Client, proxy: Proxy, http: httpx.Client, name: s
         name,
         tenant=name,
         prefixes=[f"{name}/a/"],
-        expires=datetime(2100, 1, 2, 3, 4, 5, 6, timezone.utc),
+        expires=datetime(2100, 1, 2, 3, 4, 5, 6, UTC),
         append_only=True,
         allow_adds=True,
     )

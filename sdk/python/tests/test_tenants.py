@@ -7,7 +7,7 @@ from base64 import b64encode
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
 from unittest.mock import patch
@@ -367,7 +367,7 @@ def test_unlimited_range_as_of_a_time_uses_a_state_proof(
     node: Node, proxy: Proxy, own: str
 ) -> None:
     proxy.has_state_proofs = True
-    later = datetime.now(timezone.utc) + timedelta(minutes=1)
+    later = datetime.now(UTC) + timedelta(minutes=1)
     with Client(proxy.url, verify=node.verifier_key, access_key=ADMIN) as client:
         assert list(client.range(own, as_of=later)) == list(client.range(own))
     routes = take_routes(proxy)
@@ -393,7 +393,7 @@ def test_signed_size_makes_a_range_signed(
         return call.forward()
 
     proxy.handle, proxy.has_state_proofs = sign_once, True
-    later = datetime.now(timezone.utc) + timedelta(minutes=1)
+    later = datetime.now(UTC) + timedelta(minutes=1)
     options: dict[str, Any] = {"access_key": ADMIN, "signed_answers": True, "attempts": 1}
     with Client(proxy.url, verify=node.verifier_key, **options) as client:
         entries = list(client.range(own, as_of=later, page_size=1))

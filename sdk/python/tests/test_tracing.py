@@ -4,7 +4,7 @@ import asyncio
 import os
 import re
 from base64 import b64encode
-from collections.abc import Iterator
+from collections.abc import Generator, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from typing import Any
@@ -39,7 +39,7 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
 @pytest.fixture
 def provider() -> Iterator[TracerProvider]:
     provider = TracerProvider()
-    instrumentor = HTTPXClientInstrumentor()  # type: ignore[no-untyped-call]
+    instrumentor = HTTPXClientInstrumentor()
     instrumentor.instrument(tracer_provider=provider)
     yield provider
     instrumentor.uninstrument()
@@ -83,7 +83,7 @@ class Payments:
             return await asyncio.gather(*map(pay, PAYMENTS))
 
     @contextmanager
-    def _start_payment(self, number: int) -> Iterator[dict[str, Any]]:
+    def _start_payment(self, number: int) -> Generator[dict[str, Any]]:
         """Start a trace, and yield the arguments of its transfer."""
         debit = Add(f"{self._prefix}ann", -1, min=0 if number in DECLINED else None)
         with self._tracer.start_as_current_span("payment") as span:

@@ -2,7 +2,7 @@
 
 import sys
 from dataclasses import replace
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 
 import pytest
 
@@ -24,7 +24,7 @@ DATA = {
 
 
 def to_entry(value: bytes) -> Entry:
-    now = datetime.now(timezone.utc)
+    now = datetime.now(UTC)
     return Entry("t", 1, now, value, len(value), content_type="application/json;kind=transfer")
 
 

@@ -8,7 +8,7 @@ from base64 import b64encode
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
@@ -143,7 +143,7 @@ def test_vectors(vector: dict[str, Any]) -> None:
         for add in vector["request"]["adds"]
     ]
     request = TransferRequest(Transfer("t", adds, data=json.loads(vector["request"]["data"])))
-    value, now = vector["record"].encode(), datetime.now(timezone.utc)
+    value, now = vector["record"].encode(), datetime.now(UTC)
     stored = Entry("t", 1, now, value, len(value), content_type=vector["content_type"])
     reason = vector.get("reason")
     if reason:

@@ -31,8 +31,8 @@ from scribe_ledger._proofs.state import encode_state, parse_state
 from scribe_ledger._proofs.statement import Head
 from scribe_ledger._proofs.stateproof import ShownState, View
 
-Fields = dict[str, Any]
-Result = tuple[scribe.Checkpoint, Fields]
+type Fields = dict[str, Any]
+type Result = tuple[scribe.Checkpoint, Fields]
 
 TESTDATA = Path(__file__).parents[2] / "testdata"
 PROOF_CHOICES = TESTDATA / "proof_choice.json"  # see test_proof_choice.py

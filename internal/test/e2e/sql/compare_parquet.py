@@ -8,7 +8,7 @@ import json
 import os
 import sys
 import time
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from pathlib import Path
 
 # Each reader also selects these rows with a filter, for which it may trust the files' statistics.
@@ -69,7 +69,7 @@ def read_pyspark(files):
 
 def parse_history_row(line):
     row = json.loads(line)
-    row["time"] = datetime.fromisoformat(row["time"].replace("Z", "+00:00"))
+    row["time"] = datetime.fromisoformat(row["time"])
     for name in "key", "value":
         if name + "_b64" in row:
             row[name + "_bytes"] = base64.b64decode(row.pop(name + "_b64"))
@@ -81,7 +81,7 @@ def compare(got, want):
         sys.exit(f"got {len(got)} rows, want {len(want)}")
     for row, expected in zip(sorted(got, key=lambda row: row["seq"]), want, strict=True):
         if row["time"].tzinfo is None:  # Spark returns local times, and fastparquet UTC
-            row["time"] = row["time"].replace(tzinfo=timezone.utc)
+            row["time"] = row["time"].replace(tzinfo=UTC)
         for column in row.keys() | expected.keys():
             a, b = row.get(column), expected.get(column)
             if a != b:

@@ -5,7 +5,7 @@ A 403 cannot justify those, because any proxy can send one. The entry that defin
 
 import json
 from base64 import b64decode
-from collections.abc import Iterator
+from collections.abc import Generator
 from contextlib import contextmanager
 from typing import NamedTuple
 
@@ -26,7 +26,7 @@ class Limit(NamedTuple):
 
 
 @contextmanager
-def excusing_replacement(credentials: Credentials) -> Iterator[None]:
+def excusing_replacement(credentials: Credentials) -> Generator[None]:
     """Make a failed verification inconclusive if the credentials are replaced during the block.
 
     They can have other prefixes, so a list for the old ones differs from a proof for the new ones.

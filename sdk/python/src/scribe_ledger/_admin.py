@@ -11,7 +11,7 @@ from ._results import Remains
 from ._transport import Transport
 from ._wire import Params, Request, build_target, parse_uint, parsing
 
-Fields = dict[str, Any]
+type Fields = dict[str, Any]
 
 
 async def send(transport: Transport, request: Request) -> Fields:
@@ -39,9 +39,7 @@ async def change(
         raise
 
 
-async def fetch_pages(
-    transport: Transport, route: str, params: Params
-) -> AsyncGenerator[Fields, None]:
+async def fetch_pages(transport: Transport, route: str, params: Params) -> AsyncGenerator[Fields]:
     """Yield the pages of a list, and follow its cursor."""
     cursor = None
     while True:

@@ -1,6 +1,6 @@
 """Enforces max_age: a proven state must have a recent entry."""
 
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 
 from ._consistency import Consistency
 from ._errors import StaleError
@@ -45,7 +45,7 @@ class AgeCheck:
             [last] = await self._records.read(under, size - 1, size, consistency)
             return is_recent(last.micros, max_age)
         # The last entry may be another tenant's, so the server must name one that is visible.
-        since = datetime.now(timezone.utc) - timedelta(seconds=max_age)
+        since = datetime.now(UTC) - timedelta(seconds=max_age)
         page = Listing(from_time=since, keys_only=True)
         entries = self._reads.entries(b"", 0, None, page, consistency)
         recent = [entry async for entry in take(entries, page.page_size) if entry.seq < size]

@@ -1,7 +1,9 @@
 """Proves that the entries which a server claims to have appended are those that were requested."""
 
+from collections.abc import Sequence
 from datetime import datetime
 from hashlib import sha256
+from itertools import batched
 from typing import NamedTuple
 
 from ._answers import Answers
@@ -70,7 +72,7 @@ class Appended(NamedTuple):
         return has_type and record.digest == self.digest
 
 
-def _find_records(writes: list[Appended], shown: Included) -> list[Record]:
+def _find_records(writes: Sequence[Appended], shown: Included) -> list[Record]:
     return [shown.records[write.seq] for write in writes if write.seq in shown.records]
 
 
@@ -85,8 +87,7 @@ class AppendedChecks:
     async def prove(self, writes: list[Appended], shown: Included | None) -> list[Record]:
         """Return the proven records of writes. Ask for them unless their receipt shows them."""
         records: list[Record] = []
-        for start in range(0, len(writes), MAX_INCLUDED):
-            some = writes[start : start + MAX_INCLUDED]
+        for some in batched(writes, MAX_INCLUDED, strict=False):
             found = _find_records(some, shown) if shown else []
             if not shown or len(found) < len(some):
                 shown = await self._answers.fetch(sorted({write.seq for write in some}))
@@ -98,7 +99,7 @@ class AppendedChecks:
 
     async def check(
         self,
-        writes: list[Appended],
+        writes: Sequence[Appended],
         records: list[Record],
         under: Checkpoint,
         shown: Included | None,

@@ -5,7 +5,7 @@ from contextlib import ExitStack
 from datetime import datetime, timedelta
 from functools import partial
 from itertools import islice
-from typing import Any, TypeVar
+from typing import Any
 
 from ._access import excusing_replacement
 from ._answer_log import AnswerLog
@@ -88,8 +88,6 @@ from ._watch import ErasureCallbacks, OnErasure, flatten
 from ._write_lists import WriteLists
 from ._writer import AsyncWriter, OnResult, flush_writers
 from ._writes import Writes
-
-T = TypeVar("T")
 
 
 class AsyncClient:
@@ -188,7 +186,7 @@ class AsyncClient:
         self._lists = WriteLists(self._writes, verified.rejections if verified else None)
         self._outcomes = Outcomes(transport, self._reads, verified.amounts if verified else None)
 
-    async def __aenter__(self) -> "AsyncClient":
+    async def __aenter__(self) -> AsyncClient:
         return self
 
     async def __aexit__(self, *_: object) -> None:
@@ -535,7 +533,7 @@ class AsyncClient:
         """Return the status of a subject. The result is not verified."""
         return await self._subjects.manage("describe", subject, subject_id, tenant)
 
-    def subjects(self, *, held: bool = False) -> AsyncGenerator[SubjectStatus, None]:
+    def subjects(self, *, held: bool = False) -> AsyncGenerator[SubjectStatus]:
         """Iterate over the subjects that were erased, have expired values or were held.
 
         `held` selects only the legal holds. The list is not verified.
@@ -572,7 +570,7 @@ class AsyncClient:
         """
         return await self._tenants.get(name)
 
-    def tenants(self) -> AsyncGenerator[Tenant, None]:
+    def tenants(self) -> AsyncGenerator[Tenant]:
         """Iterate over the tenants by name. A provisioner sees only those that it created."""
         return self._tenants.iterate()
 
@@ -654,7 +652,7 @@ class AsyncClient:
         """Revoke an access key, or raise ServerError with the code access_key_not_found."""
         await self._tenants.revoke_key(name)
 
-    async def transact(
+    async def transact[T](
         self,
         function: Callable[[AsyncTransaction], Awaitable[T]],
         *,
@@ -765,7 +763,7 @@ class AsyncClient:
         reverse: bool = False,
         after: str | None = None,
         allow_incomplete: bool = False,
-    ) -> AsyncGenerator[Entry, None]:
+    ) -> AsyncGenerator[Entry]:
         """Iterate over the versions of a key, including tombstones, newest first.
 
         `reverse` lists oldest first. The other arguments are those of `range`.
@@ -787,7 +785,7 @@ class AsyncClient:
         from_time: datetime | None = None,
         to_time: datetime | None = None,
         limit: int | None = None,
-    ) -> AsyncGenerator[StatementLine, None]:
+    ) -> AsyncGenerator[StatementLine]:
         """Iterate over the changes of a balance, newest first.
 
         To continue, pass the last line's seq as `before`. A verifying client proves the lines and
@@ -819,7 +817,7 @@ class AsyncClient:
         max_staleness: float | timedelta | None = None,
         after: str | None = None,
         allow_incomplete: bool = False,
-    ) -> AsyncGenerator[Entry, None]:
+    ) -> AsyncGenerator[Entry]:
         """Iterate in key order over the live keys with a prefix, from `start` to before `end`.
 
         The whole iteration sees one state of the ledger. `filter` is an expression on JSON values,
@@ -863,7 +861,7 @@ class AsyncClient:
         max_staleness: float | timedelta | None = None,
         after: str | None = None,
         allow_incomplete: bool = False,
-    ) -> AsyncGenerator[Entry, None]:
+    ) -> AsyncGenerator[Entry]:
         """Iterate over the documents that an index selects, ordered by their fields.
 
         `eq` is the value of the first field, or a list for the leading fields. The next field is
@@ -901,7 +899,7 @@ class AsyncClient:
         as_of: AsOf = None,
         keys_only: bool = False,
         limit: int | None = None,
-    ) -> AsyncGenerator[Entry, None]:
+    ) -> AsyncGenerator[Entry]:
         """Iterate over the documents that may match a query, but that the index cannot evaluate.
 
         Erased ones have `erased` set. The list is not verified.
@@ -926,7 +924,7 @@ class AsyncClient:
         stale: bool = False,
         max_staleness: float | timedelta | None = None,
         allow_incomplete: bool = False,
-    ) -> AsyncGenerator[Entry, None]:
+    ) -> AsyncGenerator[Entry]:
         """Iterate in seq order over puts and deletes, from a seq or after an `Entry.position`.
 
         If a restore has lost the position, ServerError has the code history_changed. A verifying
@@ -953,7 +951,7 @@ class AsyncClient:
         limit: int | None = None,
         on_erasure: OnErasure | None = None,
         on_expiry: OnErasure | None = None,
-    ) -> AsyncGenerator[Entry, None]:
+    ) -> AsyncGenerator[Entry]:
         """Like `entries`, but wait for new entries, and resume on any endpoint after a failure.
 
         By default, the watch starts with the first entry that is written after iteration begins.
@@ -976,7 +974,7 @@ class AsyncClient:
         limit: int | None = None,
         on_erasure: OnErasure | None = None,
         on_expiry: OnErasure | None = None,
-    ) -> AsyncGenerator[list[Entry], None]:
+    ) -> AsyncGenerator[list[Entry]]:
         """Like `watch`, but yield the selected entries of a batch together, and others alone.
 
         A `from_seq` inside a batch selects all of it, and no other entry below `from_seq` is
@@ -996,7 +994,7 @@ class AsyncClient:
         tenant: str | None = None,
         keys_only: bool = False,
         on_skip: OnSkip | None = None,
-    ) -> AsyncGenerator[Entry, None]:
+    ) -> AsyncGenerator[Entry]:
         """Iterate in seq order over the versions that are encrypted for a person, erased or not.
 
         A name requires the admin role or a tenant's access key. A verifying client proves each
@@ -1011,7 +1009,7 @@ class AsyncClient:
 
     async def plaintext_versions(
         self, subject_id: str, *, on_skip: OnSkip | None = None
-    ) -> AsyncGenerator[Entry, None]:
+    ) -> AsyncGenerator[Entry]:
         """Iterate over the puts that have no subject, of the keys that ever had this one.
 
         No erasure affects them. The values are omitted. Which keys the subject has is the server's

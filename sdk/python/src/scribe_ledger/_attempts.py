@@ -5,7 +5,7 @@ See docs/reference/retries.md. The cases are in sdk/testdata/outcomes.json.
 
 import time
 from dataclasses import dataclass
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from typing import Literal, NamedTuple
 
 from ._errors import ServerError, is_mismatch
@@ -23,7 +23,7 @@ _AMBIGUOUS_STATUSES = 408, 429, 499
 _REDIRECT_STATUSES = 301, 302, 307, 308
 _BOOT_CLOCK: int | None = getattr(time, "CLOCK_BOOTTIME", None)
 
-Sent = Literal["nothing", "part", "all"]
+type Sent = Literal["nothing", "part", "all"]
 
 
 class LinkError(Exception):
@@ -112,11 +112,11 @@ class Instant(NamedTuple):
     boot: float
 
     @classmethod
-    def now(cls) -> "Instant":
+    def now(cls) -> Instant:
         boot = 0.0 if _BOOT_CLOCK is None else time.clock_gettime(_BOOT_CLOCK)
         return cls(time.time(), time.monotonic(), boot)
 
-    def since(self, earlier: "Instant") -> float:
+    def since(self, earlier: Instant) -> float:
         """Return the longest time that a clock has measured.
 
         A suspension can stop the monotonic clock, and the wall clock can be set back.
@@ -136,7 +136,7 @@ class Attempts:
     latest: Instant | None = None
     first_unknown: Instant | None = None  # from which the age counts
     retention: int = _DEFAULT_RETENTION
-    earlier: "Attempts | None" = None  # of the failed call that this one repeats
+    earlier: Attempts | None = None  # of the failed call that this one repeats
 
     def begin(self, headers: dict[str, str]) -> dict[str, str]:
         """Note that a request with these headers is about to be sent. Return those to add."""
@@ -197,4 +197,4 @@ class Attempts:
         remaining = self.retention - now.since(self.first or now)
         if is_forgotten:
             remaining = min(remaining, 0)
-        return datetime.fromtimestamp(now.wall + remaining, timezone.utc)
+        return datetime.fromtimestamp(now.wall + remaining, UTC)

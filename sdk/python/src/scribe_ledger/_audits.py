@@ -31,7 +31,7 @@ async def check_audited(fetcher: ProofFetcher, proven: Proven, auditor: Verifier
         return Audited(False, False, None)
     try:
         await check_same_tree(fetcher, proven.checkpoint, found.checkpoint, LINEARIZABLE)
-    except (ForkError, RollbackError):
+    except ForkError, RollbackError:
         if found.checkpoint.origin == proven.checkpoint.origin:
             raise
         return Audited(False, False, found)  # A restore or a failover has lost the result.

@@ -5,7 +5,7 @@ the current count. See docs/guides/idempotency.md.
 """
 
 import time
-from collections.abc import Iterator
+from collections.abc import Generator
 from contextlib import contextmanager
 from typing import NamedTuple
 
@@ -109,7 +109,7 @@ class Calls:
         return call
 
     @contextmanager
-    def track(self, call: Call) -> Iterator[None]:
+    def track(self, call: Call) -> Generator[None]:
         """Enclose all requests of a write, and record how it ends."""
         key, call.may_be_applied = call.key, False
         with self.keep_unknown(call, ScribeError):
@@ -127,7 +127,7 @@ class Calls:
         self._endings.discard(key)
 
     @contextmanager
-    def keep_unknown(self, call: Call, kind: type[Exception]) -> Iterator[None]:
+    def keep_unknown(self, call: Call, kind: type[Exception]) -> Generator[None]:
         """Convert an error of a kind to OutcomeUnknownError if an attempt may be applied."""
         key = call.key
         try:

@@ -6,7 +6,7 @@ import sys
 from collections.abc import AsyncGenerator, Awaitable, Callable, Generator, Iterable, Mapping
 from datetime import timedelta
 from types import GenericAlias, TracebackType
-from typing import Any, Concatenate, ParamSpec, TypeVar, get_args
+from typing import Any, Concatenate, get_args
 
 from ._async_client import AsyncClient
 from ._credentials import DEFAULT_ENDPOINT
@@ -17,31 +17,28 @@ from ._results import Checkpoint, TransactionResult
 from ._transaction import AsyncTransaction
 from ._writer import AsyncWriter, OnResult
 
-P = ParamSpec("P")
-T = TypeVar("T")
 
-
-def _delegate(method: Callable[Concatenate[Any, P], T]) -> Callable[Concatenate[Any, P], T]:
+def _delegate[**P, T](method: Callable[Concatenate[Any, P], T]) -> Callable[Concatenate[Any, P], T]:
     return _wrap(method, lambda result: result)
 
 
-def _blocking(
+def _blocking[**P, T](
     method: Callable[Concatenate[Any, P], Awaitable[T]],
 ) -> Callable[Concatenate[Any, P], T]:
     return _wrap(method, run)
 
 
-def _iterating(
-    method: Callable[Concatenate[Any, P], AsyncGenerator[T, None]],
-) -> Callable[Concatenate[Any, P], Generator[T, None, None]]:
+def _iterating[**P, T](
+    method: Callable[Concatenate[Any, P], AsyncGenerator[T]],
+) -> Callable[Concatenate[Any, P], Generator[T]]:
     wrapper = _wrap(method, _iterate)
     signature = inspect.signature(method)
-    returns = GenericAlias(Generator, (*get_args(signature.return_annotation), None))
+    returns = GenericAlias(Generator, get_args(signature.return_annotation))
     vars(wrapper)["__signature__"] = signature.replace(return_annotation=returns)
     return wrapper
 
 
-def _wrap(
+def _wrap[**P, T](
     method: Callable[Concatenate[Any, P], Any], convert: Callable[[Any], T]
 ) -> Callable[Concatenate[Any, P], T]:
     @functools.wraps(method)
@@ -51,7 +48,7 @@ def _wrap(
     return wrapper
 
 
-def _iterate(entries: AsyncGenerator[T, None]) -> Generator[T, None, None]:
+def _iterate[T](entries: AsyncGenerator[T]) -> Generator[T]:
     try:
         while entry := _advance(entries):
             yield entry
@@ -59,12 +56,12 @@ def _iterate(entries: AsyncGenerator[T, None]) -> Generator[T, None, None]:
         run(entries.aclose())
 
 
-def _advance(entries: AsyncGenerator[T, None]) -> T | None:
+def _advance[T](entries: AsyncGenerator[T]) -> T | None:
     # An event loop in this thread would adopt the generators, and end them when it shuts down.
     hooks = sys.get_asyncgen_hooks()
     sys.set_asyncgen_hooks(None, None)
     try:
-        return run(entries.__anext__())
+        return run(anext(entries))
     except StopAsyncIteration:
         return None
     finally:
@@ -95,7 +92,7 @@ class Writer:
     def __init__(self, core: AsyncWriter) -> None:
         self._core = core
 
-    def __enter__(self) -> "Writer":
+    def __enter__(self) -> Writer:
         run(self._core.__aenter__())
         return self
 
@@ -159,7 +156,7 @@ class Client:
             no_sharing=no_sharing,
         )
 
-    def __enter__(self) -> "Client":
+    def __enter__(self) -> Client:
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -174,7 +171,7 @@ class Client:
         """The newest checkpoint that the client has accepted."""
         return self._core.pin
 
-    def transact(
+    def transact[T](
         self,
         function: Callable[[Transaction], T],
         *,

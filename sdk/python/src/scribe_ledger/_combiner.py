@@ -16,7 +16,6 @@ import time
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from functools import partial
-from typing import Generic, TypeVar
 
 from ._errors import DeadlineExceededError, ScribeError
 from ._fork import STATE_LOCK
@@ -25,15 +24,12 @@ from ._list_wire import ListSize
 from ._time_limit import TimeLimit, limit_wait
 from ._transport import Transport
 
-T = TypeVar("T")
-R = TypeVar("R")
-
 _MAX_QUEUE_WAIT = 0.05  # seconds for which a group waits for the preceding request
 _MAX_SHARED_WAIT = 1.0  # seconds for which a member waits for its group's request
 _WAIT_PER_ITEM = 0.004  # extends both, because a large request is not a stalled one
 
 
-class _Group(Generic[T, R]):
+class _Group[T, R]:
     """The calls of one request. STATE_LOCK guards `is_open`, `items` and `size`."""
 
     def __init__(self, layer: IO, start: float) -> None:
@@ -66,7 +62,7 @@ class _Group(Generic[T, R]):
             return self.items.copy()
 
 
-class Combiner(Generic[T, R]):
+class Combiner[T, R]:
     """`send` returns one result for each item. Safe for concurrent use."""
 
     def __init__(

@@ -3,7 +3,6 @@
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from dataclasses import dataclass
-from typing import Generic, TypeVar
 
 from ._age import AgeCheck
 from ._consistency import Consistency
@@ -17,11 +16,9 @@ from ._results import Checkpoint
 from ._state_prover import HeldView
 from ._trust import Trust
 
-P = TypeVar("P", bound=Page)
-
 
 @dataclass(frozen=True, slots=True)
-class Covered(Generic[P]):
+class Covered[P: Page]:
     """A proof and the records after it, which together show the first `size` entries."""
 
     page: P
@@ -47,7 +44,7 @@ class Coverage:
         self._view = view
         self._age = age
 
-    async def cover(
+    async def cover[P: Page](
         self,
         fetch: Callable[[int], Awaitable[P]],
         end: int | None,

@@ -8,7 +8,7 @@ import re
 import ssl
 import time
 from base64 import b32decode
-from collections.abc import Iterable, Iterator
+from collections.abc import Generator, Iterable
 from contextlib import contextmanager, suppress
 from hashlib import sha256
 from pathlib import Path
@@ -198,7 +198,7 @@ def _load_access_key(source: FileName) -> str:
 
 
 @contextmanager
-def _as_ascii(name: FileName) -> Iterator[FileName]:
+def _as_ascii(name: FileName) -> Generator[FileName]:
     """Provide a PEM file for `ssl`, which reads private keys only from files, and not in UTF-16."""
     start = b""
     if os.path.isfile(name):  # A pipe can be read only once.

@@ -2,7 +2,7 @@
 
 import struct
 from base64 import urlsafe_b64decode, urlsafe_b64encode
-from collections.abc import Iterator
+from collections.abc import Generator
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from dataclasses import dataclass
@@ -12,7 +12,7 @@ from urllib.parse import parse_qsl
 
 from ._errors import UnprovableError
 
-Terms = tuple[bytes, ...]  # They identify a list.
+type Terms = tuple[bytes, ...]  # They identify a list.
 
 INVALID = "after is not a cursor of this list; repeat the call that returned it"
 # The first byte of a query's place: the cursor of an unverified page, or the bound of a proof.
@@ -117,10 +117,7 @@ def current_trail() -> Trail:
 
 
 @contextmanager
-def following(trail: Trail | None) -> Iterator[None]:
+def following(trail: Trail | None) -> Generator[None]:
     """Make the requests of a block those of a list. The block must not yield."""
-    token = _CURRENT.set(trail)
-    try:
+    with _CURRENT.set(trail):
         yield
-    finally:
-        _CURRENT.reset(token)

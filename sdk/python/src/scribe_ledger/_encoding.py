@@ -6,20 +6,23 @@ import os
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 from functools import lru_cache
 from pathlib import Path
 
+# The aliases in public signatures are assignments, so that `help` shows the types themselves.
 Key = str | bytes
 Value = str | bytes | bytearray | memoryview
 AsOf = int | datetime | None
 FileName = str | os.PathLike[str]
 
 MAX_KEY_BYTES = 4096
+# fromisoformat also accepts other spellings of ISO 8601, such as week dates and the hour 24.
+TIME = re.compile(r"\d{4}-\d\d-\d\dT(?:[01]\d|2[0-3]):\d\d:\d\d\.\d{6}Z", re.ASCII)
 
-_EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
-_EARLIEST = datetime.min.replace(tzinfo=timezone.utc)
-_LATEST = datetime.max.replace(tzinfo=timezone.utc)
+_EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
+_EARLIEST = datetime.min.replace(tzinfo=UTC)
+_LATEST = datetime.max.replace(tzinfo=UTC)
 _MICROSECOND = timedelta(microseconds=1)
 _CONTROL = re.compile(r"[\x00-\x08\x0a-\x1f\x7f]")
 _SUBJECT = re.compile(r"(?! )[^\x00-\x1f\x7f-\x9f\ud800-\udfff]+(?<! )")
@@ -69,7 +72,7 @@ def check_time(time: datetime | None, name: str) -> None:
     if not isinstance(time, datetime):
         raise TypeError(f"{name} must be a datetime, not {type(time).__name__}")
     if time.utcoffset() is None:
-        raise ValueError(f"{name} has no time zone; add one, such as tzinfo=timezone.utc")
+        raise ValueError(f"{name} has no time zone; add one, such as tzinfo=UTC")
 
 
 def size_at(as_of: AsOf) -> int | None:
@@ -139,15 +142,15 @@ def from_micros(micros: int) -> datetime:
 
 def format_time(time: datetime) -> str:
     time = min(max(time, _EARLIEST), _LATEST)  # In UTC, it could leave the range of datetime.
-    return time.astimezone(timezone.utc).isoformat(timespec="microseconds")[:-6] + "Z"
+    return time.astimezone(UTC).isoformat(timespec="microseconds")[:-6] + "Z"
 
 
 @lru_cache(maxsize=16)  # The entries of one request share their time.
 def parse_time(text: str) -> datetime:
     """Parse a time as the ledger writes it: in UTC, with six fractional digits."""
-    if len(text) != 27 or text[-1] != "Z":
+    if not TIME.fullmatch(text):
         raise ValueError(f"invalid time {text!r:.40}")
-    return datetime.fromisoformat(text[:-1] + "+00:00")
+    return datetime.fromisoformat(text)
 
 
 def decode_text(data: str | bytes) -> str:
@@ -177,7 +180,7 @@ class KeyRange:
     end: bytes = b""
 
     @classmethod
-    def of(cls, prefix: Key, start: Key, end: Key) -> "KeyRange":
+    def of(cls, prefix: Key, start: Key, end: Key) -> KeyRange:
         """Return the keys in [start, end) that have the prefix."""
         prefix = to_bytes(prefix, "prefix")
         stem = prefix.rstrip(b"\xff")

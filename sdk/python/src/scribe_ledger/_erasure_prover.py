@@ -2,7 +2,8 @@
 
 import json
 import time
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
+from itertools import batched
 from typing import NamedTuple
 
 from ._consistency import Consistency
@@ -78,8 +79,7 @@ class ErasureProver:
         if not pin or not envelopes:
             return {}
         outdated = self._select_outdated(pin, (e.subject_id for e in envelopes.values()))
-        for start in range(0, len(outdated), _SUBJECTS_PER_REQUEST):
-            subject_ids = outdated[start : start + _SUBJECTS_PER_REQUEST]
+        for subject_ids in batched(outdated, _SUBJECTS_PER_REQUEST, strict=False):
             if not await self._update(pin, subject_ids, consistency):
                 return None
         claims = {}
@@ -113,7 +113,7 @@ class ErasureProver:
         return [id_ for id_ in dict.fromkeys(subject_ids) if self._get(pin, id_).size < pin.size]
 
     async def _update(
-        self, pin: Checkpoint, subject_ids: list[str], consistency: Consistency
+        self, pin: Checkpoint, subject_ids: Sequence[str], consistency: Consistency
     ) -> bool:
         """Remember the statuses of some subjects, and report whether the server has sent them."""
         if self._lacks_route():
@@ -134,7 +134,7 @@ class ErasureProver:
         return True
 
     async def _fetch(
-        self, pin: Checkpoint, subject_ids: list[str], consistency: Consistency
+        self, pin: Checkpoint, subject_ids: Sequence[str], consistency: Consistency
     ) -> list[Status]:
         headers = {"Content-Type": "application/json"}
         body = json.dumps({"subject_ids": subject_ids, "size": pin.size}).encode()

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable
 from dataclasses import asdict
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 from typing import NamedTuple
 
 from ._access import Access
@@ -74,7 +74,7 @@ async def request_evidence(
     """Return verified evidence. Without checks, trust the key that the document names."""
     _check_arguments(asked)
     max_age = min(checks.max_age, _MAX_SKEW) if checks and checks.max_age else _MAX_SKEW
-    recent = datetime.now(timezone.utc) - timedelta(seconds=max_age)
+    recent = datetime.now(UTC) - timedelta(seconds=max_age)
     written, micros = (checks.own.size, checks.own.micros) if checks else (0, None)
     keys = {name: to_bytes(getattr(asked, name), name) for name in ("prefix", "start", "end")}
     params = asdict(asked) | keys | {"neighbors": form.neighbors}
@@ -95,7 +95,7 @@ async def request_evidence(
         require(covers_writes, "the period omits a write for which the client has a receipt")
     if not statement.head.chain:
         await checks.comparison.check(statement)
-    return accept_statement(text, statement, checks.trust.keys.valid_at(datetime.now(timezone.utc)))
+    return accept_statement(text, statement, checks.trust.keys.valid_at(datetime.now(UTC)))
 
 
 async def request_index_evidence(
@@ -136,7 +136,7 @@ async def request_index_evidence(
         found = page.body.decode(), page.proof
     else:
         found = await _prove_answer(transport, checks, request, form)
-    return accept_statement(*found, checks.trust.keys.valid_at(datetime.now(timezone.utc)))
+    return accept_statement(*found, checks.trust.keys.valid_at(datetime.now(UTC)))
 
 
 async def _prove_answer(

@@ -10,7 +10,7 @@ from ._errors import UnprovableError
 from ._json_values import OTHER, Instant, compare, parse_json, to_instant, to_number
 from ._path_search import PathSearch
 
-Cause = Literal["time", "path"]
+type Cause = Literal["time", "path"]
 
 
 class Verdict(IntEnum):
@@ -37,12 +37,12 @@ class Verdict(IntEnum):
             return None
         return "time" if self in (Verdict.TIME_MISMATCH, Verdict.TIME_MATCH) else "path"
 
-    def with_unreadable_path(self) -> "Verdict":
+    def with_unreadable_path(self) -> Verdict:
         """Return an uncertain verdict that selects the same values."""
         return min(max(self, Verdict.PATH_MISMATCH), Verdict.PATH_MATCH)
 
 
-Test = Callable[[Any], Verdict]
+type Test = Callable[[Any], Verdict]
 
 _MAX_BYTES, _MAX_DEPTH = 4096, 32
 _TOKEN = re.compile(

@@ -34,7 +34,7 @@ class Run(NamedTuple):
 
 
 # Takes the first seq, the least size of the checkpoint, and a checkpoint that may suffice.
-ProveRun = Callable[[int, int, Checkpoint], Awaitable[Run]]
+type ProveRun = Callable[[int, int, Checkpoint], Awaitable[Run]]
 
 
 class FeedProvers(NamedTuple):

@@ -11,7 +11,7 @@ from collections.abc import Callable
 from ._errors import ProtocolError
 from ._wire import Request, Response
 
-Form = Callable[[Response], bool]
+type Form = Callable[[Response], bool]
 
 _NO_CONTENT = 204
 _HASH_BYTES = 32

@@ -7,7 +7,7 @@ or complete the update that the lock guards.
 import os
 import sys
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Generator
 from contextlib import contextmanager
 from io import FileIO
 from weakref import WeakSet
@@ -16,7 +16,7 @@ from weakref import WeakSet
 # of a file, so all clients can use one lock, and a fork can wait for it.
 STATE_LOCK = threading.RLock()
 
-_slow_locks: "WeakSet[SlowLock]" = WeakSet()
+_slow_locks: WeakSet[SlowLock] = WeakSet()
 _private_files: set[FileIO] = set()
 
 
@@ -30,7 +30,7 @@ class SlowLock:
 
 
 @contextmanager
-def hiding_from_children(open_file: Callable[[], FileIO]) -> Iterator[FileIO]:
+def hiding_from_children(open_file: Callable[[], FileIO]) -> Generator[FileIO]:
     """Open a file that a forked child closes. Its descriptor would keep the file's lock alive."""
     with STATE_LOCK:
         file = open_file()

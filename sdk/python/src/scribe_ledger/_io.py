@@ -18,7 +18,7 @@ from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, 
 from contextlib import AbstractAsyncContextManager, suppress
 from contextvars import ContextVar
 from functools import lru_cache
-from typing import Any, Generic, NamedTuple, Protocol, TypeVar, cast
+from typing import Any, NamedTuple, Protocol, cast
 
 import httpx
 
@@ -27,10 +27,9 @@ from ._log import MutedHttpLogs
 from ._route import Route
 from ._time_limit import limit_wait
 
-T = TypeVar("T")
-Job = Callable[[], Coroutine[Any, Any, None]]
-Lock = AbstractAsyncContextManager[None]
-OnSocket = Callable[[Any], None] | None  # receives the socket that carries a request
+type Job = Callable[[], Coroutine[Any, Any, None]]
+type Lock = AbstractAsyncContextManager[None]
+type OnSocket = Callable[[Any], None] | None  # receives the socket that carries a request
 
 _MAX_IDLE = 128  # transports
 _MAX_WAITING = 128  # requests of an event loop that await their response headers
@@ -69,7 +68,7 @@ class IO(Protocol):
 
     async def sleep(self, seconds: float) -> None: ...
 
-    async def call_blocking(self, function: Callable[[], T]) -> T: ...
+    async def call_blocking[T](self, function: Callable[[], T]) -> T: ...
 
     def spawn(self, job: Job) -> Timer:
         """Start a job. Cancelling it interrupts a task, but not a thread that has begun."""
@@ -87,7 +86,7 @@ class IO(Protocol):
     async def close(self) -> None: ...
 
 
-class _Link(Generic[T]):
+class _Link[T]:
     """A transport, with the TLS settings that it was created from and the sockets that it has."""
 
     def __init__(self, kind: Callable[..., T], route: Route) -> None:
@@ -203,47 +202,20 @@ class _ThreadEvent:
 
 
 class _TaskEvent:
-    """Unlike `asyncio.wait_for`, a wait needs no task, and ends in the loop's next iteration."""
-
     def __init__(self) -> None:
-        self._loop = asyncio.get_running_loop()
-        self._is_set = False
-        self._waiters: list[asyncio.Future[None]] = []
-        self._timer: Timer | None = None
-        self._timer_end = 0.0  # the earliest timeout of all waiters
+        self._event = asyncio.Event()
 
     def set(self) -> None:
-        self._is_set = True
-        self._wake_all()
+        self._event.set()
 
     async def wait(self, seconds: float) -> bool:
-        now = self._loop.time()
-        end = now + seconds
-        while not self._is_set and now < end:
-            if not self._timer or end < self._timer_end:
-                self._cancel_timer()
-                self._timer = self._loop.call_at(end, self._wake_all)
-                self._timer_end = end
-            waiter = self._loop.create_future()
-            self._waiters.append(waiter)
-            await waiter
-            now = self._loop.time()
-        return self._is_set
-
-    def _wake_all(self) -> None:
-        self._cancel_timer()
-        for waiter in self._waiters:
-            if not waiter.cancelled():
-                waiter.set_result(None)
-        self._waiters.clear()
-
-    def _cancel_timer(self) -> None:
-        if self._timer:
-            self._timer.cancel()
-            self._timer = None
+        with suppress(TimeoutError):
+            async with asyncio.timeout(seconds):
+                await self._event.wait()
+        return self._event.is_set()
 
 
-class _Pool(Generic[T]):
+class _Pool[T]:
     """Lends each request its own transport, which keeps its connection for the next request.
 
     A shared transport would scan all its connections for every request. Safe for concurrent use.
@@ -287,7 +259,7 @@ class AsyncIO:
     def __init__(self, route: Route) -> None:
         self._credentials = route.credentials
         self._blocking = BlockingIO(route)  # for `run_blocking`
-        self._loop_ends: dict[asyncio.AbstractEventLoop, AsyncGenerator[None, None]] = {}
+        self._loop_ends: dict[asyncio.AbstractEventLoop, AsyncGenerator[None]] = {}
         self._jobs: set[asyncio.Task[None]] = set()  # An event loop holds only weak references.
         self._pool = _Pool(lambda: _Link(httpx.AsyncHTTPTransport, route), asyncio.get_running_loop)
         # A semaphore works on only one event loop.
@@ -350,7 +322,7 @@ class AsyncIO:
         else:
             await asyncio.sleep(limit_wait(seconds))
 
-    async def call_blocking(self, function: Callable[[], T]) -> T:
+    async def call_blocking[T](self, function: Callable[[], T]) -> T:
         if _is_blocking.get():
             return function()
         return await asyncio.to_thread(function)
@@ -394,7 +366,7 @@ class AsyncIO:
                 await link.transport.aclose()
 
 
-async def _call_when_closed(function: Callable[[], None]) -> AsyncGenerator[None, None]:
+async def _call_when_closed(function: Callable[[], None]) -> AsyncGenerator[None]:
     try:
         yield
     finally:
@@ -413,8 +385,9 @@ async def _acquire_slot(slots: asyncio.Semaphore) -> None:
         return
 
     try:
-        await asyncio.wait_for(slots.acquire(), seconds)
-    except asyncio.TimeoutError:
+        async with asyncio.timeout(seconds):
+            await slots.acquire()
+    except TimeoutError:
         # Unlike other timeouts, this one shows that the request was not sent.
         raise httpx.ConnectTimeout("no connection is free") from None
 
@@ -482,7 +455,7 @@ class BlockingIO:
     async def sleep(self, seconds: float) -> None:
         time.sleep(limit_wait(seconds))  # noqa: ASYNC251
 
-    async def call_blocking(self, function: Callable[[], T]) -> T:
+    async def call_blocking[T](self, function: Callable[[], T]) -> T:
         return function()
 
     def spawn(self, job: Job) -> Timer:
@@ -514,7 +487,7 @@ def withhold_body() -> Iterator[bytes]:
     raise httpcore.WriteError
 
 
-def run(operation: Awaitable[T]) -> T:
+def run[T](operation: Awaitable[T]) -> T:
     """Complete an operation that uses BlockingIO."""
     try:
         next(operation.__await__())
@@ -523,10 +496,7 @@ def run(operation: Awaitable[T]) -> T:
     raise RuntimeError("a blocking operation was suspended")
 
 
-def run_blocking(operation: Awaitable[T]) -> T:
+def run_blocking[T](operation: Awaitable[T]) -> T:
     """Complete a writer's operation of either layer in this thread, without an event loop."""
-    token = _is_blocking.set(True)
-    try:
+    with _is_blocking.set(True):
         return run(operation)
-    finally:
-        _is_blocking.reset(token)

@@ -9,7 +9,7 @@ from decimal import Decimal
 from itertools import accumulate
 from typing import Any, NamedTuple
 
-OTHER = object()  # the result of a failed conversion, which equals nothing
+OTHER = sentinel("OTHER")  # the result of a failed conversion, which equals nothing
 
 _NUMBER = re.compile(r"[+-]?(?:\d+\.?\d*|\.\d+)(?:[eE]([+-]?)0*(\d{1,10}))?", re.ASCII)
 # The grammar of a filter's times, which sdk/testdata/times.json checks. An index reads fewer.

@@ -2,7 +2,6 @@
 
 import json
 from dataclasses import replace
-from typing import TypeVar
 
 from ._errors import ScribeError
 from ._proofs.keychain import embed_chain
@@ -11,10 +10,8 @@ from ._results import ErasureReceipt, EvidenceFile
 from ._transport import Transport
 from ._wire import Request, parsing
 
-F = TypeVar("F", EvidenceFile, ErasureReceipt)
 
-
-async def add_key_chain(transport: Transport, file: F) -> F:
+async def add_key_chain[F: (EvidenceFile, ErasureReceipt)](transport: Transport, file: F) -> F:
     """A failed request is not an error, because the file is still valid under its signer's key."""
     request = Request("GET", "/checkpoint/key/changes", limit=2 * MAX_CHANGES * MAX_CHANGE_BYTES)
     try:

@@ -4,7 +4,7 @@ httpx gives every read and write of a request the same timeout, which is fixed w
 begins. A response that arrives in pieces would therefore outlast any deadline.
 """
 
-from typing import Any
+from typing import Any, override
 
 import httpx
 
@@ -52,6 +52,7 @@ class _Stream:
 class _AsyncStream(_Stream):
     """An `httpcore.AsyncNetworkStream`. The inherited methods return its awaitables."""
 
+    @override
     async def start_tls(self, *, timeout: float, **options: Any) -> Any:
         stream = await self._stream.start_tls(timeout=_limit_connect(timeout), **options)
         return _AsyncStream(stream)
@@ -66,6 +67,7 @@ class _Backend:
 
 
 class _AsyncBackend(_Backend):
+    @override
     async def connect_tcp(self, *, timeout: float, **options: Any) -> Any:
         stream = await self._backend.connect_tcp(timeout=_limit_connect(timeout), **options)
         return _AsyncStream(stream)

@@ -7,7 +7,7 @@ request, forever.
 
 import logging
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Generator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from types import FrameType
@@ -36,7 +36,7 @@ def print_warning(text: str) -> None:
 
 
 @contextmanager
-def deferring_warnings(report: Callable[[str], None] = warn) -> Iterator[None]:
+def deferring_warnings(report: Callable[[str], None] = warn) -> Generator[None]:
     """Enclose a block that holds a lock and can warn. `report` gets the warnings afterwards."""
     outer = _deferred.get()
     deferred: list[str] = []

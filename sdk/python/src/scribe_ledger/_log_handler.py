@@ -3,7 +3,7 @@
 import logging
 import os
 from collections import deque
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from math import inf
 
 from ._client import Client
@@ -56,7 +56,7 @@ class LogHandler(logging.Handler):
         super().close()
 
     def _build_put(self, record: logging.LogRecord) -> Put:
-        time = f"{datetime.fromtimestamp(record.created, timezone.utc):%Y-%m-%dT%H:%M:%S.%fZ}"
+        time = f"{datetime.fromtimestamp(record.created, UTC):%Y-%m-%dT%H:%M:%S.%fZ}"
         document = {
             "time": time,
             "level": record.levelname,

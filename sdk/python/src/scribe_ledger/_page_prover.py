@@ -17,9 +17,7 @@ class PageProver:
         self._answers = answers
         self._inclusions = inclusions
 
-    async def prove(
-        self, page: list[Entry]
-    ) -> AsyncGenerator[tuple[Entry, Record, Checkpoint], None]:
+    async def prove(self, page: list[Entry]) -> AsyncGenerator[tuple[Entry, Record, Checkpoint]]:
         """Yield each entry with its proven record, with which the caller must compare it.
 
         The seqs must ascend. A page usually takes one request. If the server has no such proof,

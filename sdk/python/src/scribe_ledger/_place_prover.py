@@ -25,7 +25,7 @@ class Place(NamedTuple):
     key: bytes
 
 
-Versions = dict[Place, Record | None]
+type Versions = dict[Place, Record | None]
 
 
 class PlaceProver:

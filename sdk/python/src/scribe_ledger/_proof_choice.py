@@ -12,7 +12,7 @@ from typing import Literal, NamedTuple
 from ._encoding import AsOf
 from ._results import Checkpoint, Proven
 
-ProofKind = Literal[
+type ProofKind = Literal[
     # Shows that an entry is in the ledger, and nothing about other entries.
     "inclusion",
     # Shows that the results are in the ledger. A member signs that they are complete and current,

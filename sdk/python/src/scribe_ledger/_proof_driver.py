@@ -13,10 +13,9 @@ loss. It was held to the lost history, so it is repeated.
 """
 
 import time
-from collections.abc import Awaitable, Callable, Container, Iterator
+from collections.abc import Awaitable, Callable, Container, Generator
 from contextlib import contextmanager
 from dataclasses import dataclass
-from typing import TypeVar
 
 from ._access import Access
 from ._answer_log import UNLIMITED, AnswerLog
@@ -34,8 +33,6 @@ from ._proof_choice import (
 )
 from ._trust import Trust
 
-T = TypeVar("T")
-
 _PAUSE = 60  # seconds for which an access key with neighbor proofs uses them, if no member signs
 
 
@@ -47,11 +44,11 @@ class Declined:
 
 
 # Why the server has declined each proof of one read.
-Refusals = dict[ProofKind, ScribeError]
+type Refusals = dict[ProofKind, ScribeError]
 
 
 @contextmanager
-def explaining_denials(declined: Refusals) -> Iterator[None]:
+def explaining_denials(declined: Refusals) -> Generator[None]:
     """Report a missing signer instead of the 403 for a full proof that was to replace an answer.
 
     A gateway may add an access key with prefixes. The missing signer is then the reason for the
@@ -82,7 +79,7 @@ class ProofDriver:
         """The era of the pin, on which every proof depends."""
         return self._trust.era
 
-    async def obtain(
+    async def obtain[T](
         self,
         read: ReadKind,
         at: ReadPoint,

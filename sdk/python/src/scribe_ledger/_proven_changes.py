@@ -24,7 +24,7 @@ from ._subjects import Subjects
 from ._trust import Trust
 from ._values import join_values
 
-_Page = tuple[SignedAnswer, Proven]
+type _Page = tuple[SignedAnswer, Proven]
 
 
 class ProvenChanges:

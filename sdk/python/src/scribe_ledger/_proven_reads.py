@@ -4,8 +4,6 @@ Each read describes itself to `ProofDriver.obtain`, which calls the read's `atte
 that `choose_proof` selects.
 """
 
-from __future__ import annotations  # Otherwise each read evaluates those of its attempt.
-
 from collections.abc import Callable
 from contextlib import aclosing, suppress
 from dataclasses import replace
@@ -42,7 +40,7 @@ from ._wire import ANY_BYTES, Params
 
 _LARGE_VALUE_BYTES = 32 << 10
 
-Many = tuple[list[Entry | None], Snapshot]
+type Many = tuple[list[Entry | None], Snapshot]
 
 
 class ProvenReads(Reads):

@@ -3,7 +3,6 @@
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field, replace
 from functools import partial
-from typing import TypeVar
 
 from ._consistency import LINEARIZABLE, Consistency
 from ._coverage import Coverage, Covered
@@ -97,9 +96,6 @@ class DocumentPage(QueryPage):
     body: bytes
 
 
-P = TypeVar("P", bound=QueryPage)
-
-
 class QueryPages:
     def __init__(
         self,
@@ -152,7 +148,7 @@ class QueryPages:
         erased = await self._erasures.find_erased(_find_omitted(rows, needed), consistency)
         return [(record, value, erased.get(record.seq, claim)) for record, value, claim in rows]
 
-    async def _cover(
+    async def _cover[P: QueryPage](
         self, request: QueryRequest, fetch: Callable[[int], Awaitable[P]], consistency: Consistency
     ) -> Covered[P]:
         end = request.end

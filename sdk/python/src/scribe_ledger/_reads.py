@@ -8,7 +8,7 @@ from contextlib import aclosing
 from dataclasses import dataclass, replace
 from datetime import datetime
 from hashlib import sha256
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from ._consistency import LINEARIZABLE, Consistency
 from ._cursor import PAGE, Trail, current_trail
@@ -35,10 +35,9 @@ from ._wire import (
     position_header,
 )
 
-T = TypeVar("T")
-Entries = AsyncGenerator[Entry, None]
+type Entries = AsyncGenerator[Entry]
 # Starts a list whose arguments have been checked.
-StartList = Callable[[Consistency], Entries]
+type StartList = Callable[[Consistency], Entries]
 
 _MAX_PAGE_SIZE = 10_000
 _MAX_KEYS_PER_GET = 1000
@@ -384,7 +383,7 @@ class Reads:
             raise ValueError("the content does not match its Repr-Digest")
 
 
-async def take(entries: AsyncGenerator[T, None], limit: int | None) -> AsyncGenerator[T, None]:
+async def take[T](entries: AsyncGenerator[T], limit: int | None) -> AsyncGenerator[T]:
     """Yield at most limit entries, without reading another."""
     async with aclosing(entries):
         count = 0

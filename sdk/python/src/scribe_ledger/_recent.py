@@ -1,15 +1,11 @@
 """A bounded map."""
 
 from collections.abc import Iterable
-from typing import Generic, TypeVar
-
-K = TypeVar("K")
-V = TypeVar("V")
 
 _MIN_REMEMBERED = 4096
 
 
-class Recent(Generic[K, V]):
+class Recent[K, V]:
     """A map that keeps the last `least` keys, and a few times as many at most."""
 
     def __init__(self, least: int = _MIN_REMEMBERED) -> None:

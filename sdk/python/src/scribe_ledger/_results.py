@@ -3,13 +3,12 @@
 import json
 from dataclasses import dataclass, field
 from datetime import datetime
-from typing import Any, Generic, Literal, NamedTuple, TypeVar
+from typing import Any, Literal, NamedTuple
 
 from ._cursor import Cursor
 from ._errors import ScribeError, erased_error, server_error
 from ._serializable import Serializable
 
-T = TypeVar("T")
 FieldType = Literal["text", "number", "time"]
 
 
@@ -184,7 +183,7 @@ class Receipt(Serializable):
 
 
 @dataclass(frozen=True, slots=True)
-class TransactionResult(Serializable, Generic[T]):
+class TransactionResult[T](Serializable):
     """The return `value` of a transaction's function, and the `receipt` of its writes, if any.
 
     If `repeated` is set, an earlier call with the same idempotency key was applied. The receipt is

@@ -3,12 +3,8 @@
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from functools import wraps
-from typing import ParamSpec, TypeVar
 
 from ._errors import StaleError
-
-P = ParamSpec("P")
-T = TypeVar("T")
 
 ROTATION_ATTEMPTS = 3  # of a request whose responses are overtaken by rotations
 
@@ -17,7 +13,7 @@ class RetiredSignerError(StaleError):
     """The response is signed by a key that has since been retired."""
 
 
-def repeat_if_retired(step: Callable[P, Awaitable[T]]) -> Callable[P, Awaitable[T]]:
+def repeat_if_retired[**P, T](step: Callable[P, Awaitable[T]]) -> Callable[P, Awaitable[T]]:
     """Decorate a step that fetches and verifies a response."""
 
     @wraps(step)

@@ -33,4 +33,4 @@ class Newest(NamedTuple):
     erasure: SubjectClaim | None = None  # set once the value is proven to be erased
 
 
-Pages = AsyncGenerator[Selected, None]
+type Pages = AsyncGenerator[Selected]

@@ -55,7 +55,7 @@ class SharedHashes:
             subtrees = merkle.list_consistency_subtrees(old.size, new.size)
             path = [_compute_hash(known, low, width) for low, width in subtrees]
             merkle.check_consistency(old.size, old.root, new.size, new.root, path)
-        except (OSError, KeyError, VerificationError):
+        except OSError, KeyError, VerificationError:
             return None
         return path
 

@@ -2,7 +2,6 @@
 
 from collections.abc import Awaitable, Callable
 from functools import partial
-from typing import Generic, TypeVar
 
 from ._combiner import Combiner
 from ._consistency import LINEARIZABLE, NO_STORE_RETRIES, Consistency
@@ -10,11 +9,8 @@ from ._errors import ScribeError
 from ._outage import Outage
 from ._transport import Transport
 
-T = TypeVar("T")
-R = TypeVar("R")
 
-
-class SharedRead(Generic[T, R]):
+class SharedRead[T, R]:
     """`read` returns one result for each item, which is not None. Safe for concurrent use."""
 
     def __init__(

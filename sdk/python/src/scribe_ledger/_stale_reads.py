@@ -18,7 +18,7 @@ from ._transport import Transport
 from ._trust import Trust
 from ._wire import Request
 
-Bound = float | timedelta | None
+type Bound = float | timedelta | None
 
 _MAX_AHEAD = 5  # seconds by which a signed time may be ahead of the local clock
 _SIGNED_TIME = re.compile(

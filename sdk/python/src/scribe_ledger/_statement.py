@@ -59,7 +59,7 @@ class StatementLine(Serializable):
     transfer_key: str | None = None
 
 
-Lines = AsyncGenerator[StatementLine, None]
+type Lines = AsyncGenerator[StatementLine]
 
 
 class StatementChecks(NamedTuple):

@@ -54,7 +54,7 @@ def _check_subject(entry: Entry, record: Record, target: dict[str, str]) -> None
 
 async def read_plaintext_keys(
     transport: Transport, target: dict[str, str], on_skip: OnSkip | None
-) -> AsyncGenerator[str, None]:
+) -> AsyncGenerator[str]:
     """Yield the subject's keys that may have a plaintext version."""
     seen: set[str] = set()
     pages = _list_pages(transport, target, {"keys_only": True, "plaintext_keys": True}, on_skip)
@@ -68,7 +68,7 @@ async def read_plaintext_keys(
 
 async def _list_pages(
     transport: Transport, target: dict[str, str], selection: Params, on_skip: OnSkip | None
-) -> AsyncGenerator[list[Entry], None]:
+) -> AsyncGenerator[list[Entry]]:
     headers, body = {"Content-Type": "application/json"}, json.dumps(target).encode()
     params: Params = {"limit": 1000, **selection, "indexed_only": bool(on_skip)}
     previous = -1

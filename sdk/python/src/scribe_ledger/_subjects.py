@@ -50,7 +50,7 @@ class Subjects:
     ) -> SubjectStatus:
         return _parse_status(await self._post(action, to_target(name, subject_id, tenant)))
 
-    async def iterate(self, held: bool) -> AsyncGenerator[SubjectStatus, None]:
+    async def iterate(self, held: bool) -> AsyncGenerator[SubjectStatus]:
         async with aclosing(fetch_pages(self._transport, _SUBJECTS, {"held": held})) as pages:
             async for page in pages:
                 with parsing("list of subjects"):

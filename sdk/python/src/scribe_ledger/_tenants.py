@@ -127,7 +127,7 @@ class Tenants:
         request = Request("GET", _build_path(_TENANTS, name))
         return _parse_tenant(await send(self._transport, request))
 
-    async def iterate(self) -> AsyncGenerator[Tenant, None]:
+    async def iterate(self) -> AsyncGenerator[Tenant]:
         async with aclosing(fetch_pages(self._transport, _TENANTS, {})) as pages:
             async for page in pages:
                 with parsing("list of tenants"):

@@ -2,7 +2,7 @@
 
 import math
 import time
-from collections.abc import Iterator
+from collections.abc import Generator
 from contextlib import AbstractContextManager, contextmanager
 from contextvars import ContextVar
 from datetime import timedelta
@@ -34,13 +34,10 @@ class TimeLimit:
         return time.monotonic() >= self.end
 
     @contextmanager
-    def enforce(self) -> Iterator[None]:
+    def enforce(self) -> Generator[None]:
         """Apply the limit to the current thread or task, instead of its current limit."""
-        token = _current.set(self)
-        try:
+        with _current.set(self):
             yield
-        finally:
-            _current.reset(token)
 
 
 _current: ContextVar[TimeLimit | None] = ContextVar("scribe_time_limit", default=None)
@@ -57,7 +54,7 @@ def deadline(seconds: float | timedelta) -> AbstractContextManager[None]:
 
 
 @contextmanager
-def _enforce_deadline(seconds: float) -> Iterator[None]:
+def _enforce_deadline(seconds: float) -> Generator[None]:
     limit = TimeLimit(seconds)
     limit.outer = _current.get()
     try:
@@ -94,7 +91,7 @@ def is_past_deadline() -> bool:
 
 
 @contextmanager
-def refund_time(limit: TimeLimit | None) -> Iterator[None]:
+def refund_time(limit: TimeLimit | None) -> Generator[None]:
     """Extend a limit, if it is the current one, by the duration of a block that succeeds.
 
     The limit still ends the waits within the block.

@@ -1,10 +1,10 @@
 """Serializable transactions: see docs/guides/transactions.md."""
 
 import time
-from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable, Iterator
+from collections.abc import AsyncGenerator, Awaitable, Callable, Generator, Iterable
 from contextlib import contextmanager
-from datetime import datetime, timezone
-from typing import Any, TypeVar
+from datetime import UTC, datetime
+from typing import Any
 
 from ._balances import Sum, balance_after, find_violation, parse_balance
 from ._calls import Call
@@ -27,8 +27,6 @@ from ._reads import Entries, Listing, Reads, Snapshot, take
 from ._results import Entry, TransactionResult, check_readable
 from ._transport import backoff
 from ._writes import Writes
-
-T = TypeVar("T")
 
 _CONFLICTS = "precondition_failed", "key_not_found", "history_changed", "value_erased"
 
@@ -75,7 +73,7 @@ class AsyncTransaction:
         end: Key = "",
         reverse: bool = False,
         limit: int | None = None,
-    ) -> AsyncGenerator[Entry, None]:
+    ) -> AsyncGenerator[Entry]:
         """List live keys. The commit checks that nothing changed in the part that was read."""
         listing = Listing(limit=limit)
         return take(self._list(KeyRange.of(prefix, start, end), listing, reverse), limit)
@@ -143,7 +141,7 @@ class AsyncTransaction:
         self._writes[op.key] = [op]
 
     @contextmanager
-    def _guard(self) -> Iterator[None]:
+    def _guard(self) -> Generator[None]:
         if self._failure:
             raise self._failure
         try:
@@ -223,7 +221,7 @@ class AsyncTransaction:
         return [*(ops[key] for key in sorted(ops)), *adds, *self._ranges]
 
 
-async def transact(
+async def transact[T](
     reads: Reads,
     writes: Writes,
     function: Callable[[AsyncTransaction], Awaitable[T]],
@@ -239,7 +237,7 @@ async def transact(
         return await _run_attempts(reads, writes, function, call, attempts, prove)
 
 
-async def _run_attempts(
+async def _run_attempts[T](
     reads: Reads,
     writes: Writes,
     function: Callable[[AsyncTransaction], Awaitable[T]],
@@ -306,7 +304,7 @@ async def _run_attempts(
 
 
 @contextmanager
-def _keeping_unknown(idempotency_key: str) -> Iterator[None]:
+def _keeping_unknown(idempotency_key: str) -> Generator[None]:
     """Convert the error of a block to OutcomeUnknownError."""
     try:
         yield
@@ -316,7 +314,7 @@ def _keeping_unknown(idempotency_key: str) -> Iterator[None]:
         raise outcome_unknown(error, idempotency_key) from error
 
 
-async def _rerun(
+async def _rerun[T](
     reads: Reads, function: Callable[[AsyncTransaction], Awaitable[T]], size: int
 ) -> list[Operation]:
     """Return the batch of a function that reads the first size entries. It is empty if that fails.
@@ -393,7 +391,7 @@ def _apply(writes: list[Operation], stored: Entry | None) -> Entry | None:
         return None
     if op.kind == "add":
         op = Sum(op, _sum_balance(writes, stored))
-    now = datetime.now(timezone.utc)
+    now = datetime.now(UTC)
     return Entry(
         decode_key(op.key),
         -1,

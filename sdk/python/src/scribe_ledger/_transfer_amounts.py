@@ -5,7 +5,7 @@ See "The amounts of an earlier call" in docs/reference/format/transfer.md.
 
 from collections.abc import Mapping
 from hashlib import sha256
-from itertools import chain
+from itertools import batched, chain
 from typing import NamedTuple
 
 from ._answers import WITH_VALUES, Answers
@@ -171,8 +171,8 @@ class AmountChecks:
     ) -> list[dict[int, Balance]]:
         ordered = sorted(set(chain.from_iterable(wanted)))
         found: dict[int, Balance] = {}
-        for start in range(0, len(ordered), MAX_INCLUDED):
-            found |= await self._read_page(ordered[start : start + MAX_INCLUDED], consistency)
+        for page in batched(ordered, MAX_INCLUDED, strict=False):
+            found |= await self._read_page(list(page), consistency)
         return [{seq: found[seq] for seq in seqs if seq in found} for seqs in wanted]
 
     async def _read_page(self, seqs: list[int], consistency: Consistency) -> dict[int, Balance]:

@@ -13,7 +13,7 @@ from ._transfer_records import TransferRequest
 from ._transport import Transport
 
 # The result of a transfer, the error of reading its record, or None if it has no record.
-Recorded = TransferResult | ScribeError | None
+type Recorded = TransferResult | ScribeError | None
 
 
 class Outcomes:

@@ -240,7 +240,7 @@ def _parse_record(entry: Entry) -> _Stored | None:
         adds = _parse_adds(fields["adds"])
         stored = _Stored(adds, reason, fields.get("data"), _parse_flag(fields, "has_subject"))
         has_salt = bool(_SALT.fullmatch(fields["salt"]))
-    except (ValueError, LookupError, TypeError):
+    except ValueError, LookupError, TypeError:
         return None
     has_stray_data = stored.has_subject and stored.data is not None
     has_stray_reason = reason is not None and all(add.key != reason.key for add in adds)

@@ -28,8 +28,8 @@ from ._write_lists import ListedBatch, WriteLists
 
 MAX_TRANSFERS = 10_000
 
-_Round = dict[TransferRequest, ListedBatch]
-_Declines = dict[TransferRequest, DeclineReason]
+type _Round = dict[TransferRequest, ListedBatch]
+type _Declines = dict[TransferRequest, DeclineReason]
 
 
 class Transfers:

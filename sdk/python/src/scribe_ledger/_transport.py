@@ -170,7 +170,7 @@ class Transport:
 
         try:
             return await self._send(request)
-        except (OutcomeUnknownError, ServerError):
+        except OutcomeUnknownError, ServerError:
             raise  # `decide` has evaluated these.
         except Exception as error:  # For example, the client was closed during the call.
             if not request.attempts.may_be_applied:

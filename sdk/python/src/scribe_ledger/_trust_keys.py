@@ -2,7 +2,7 @@
 
 from collections.abc import Callable
 from contextlib import suppress
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 
 from ._consistency import LINEARIZABLE, Consistency
 from ._errors import (
@@ -43,7 +43,7 @@ class TrustedKeys:
 
     def check(self, note: Checkpoint) -> None:
         """Check that a key that is valid now has signed a note."""
-        self.keys.check(note, datetime.now(timezone.utc))
+        self.keys.check(note, datetime.now(UTC))
 
     def is_trusted(self, note: Checkpoint) -> bool:
         return _is_trusted(self.keys, note)
@@ -72,7 +72,7 @@ class TrustedKeys:
             return keys
         keys = self.keys
         try:
-            keys.check(seen, datetime.now(timezone.utc))
+            keys.check(seen, datetime.now(UTC))
         except VerificationError:  # Even a signer that was trusted above may be retired by now.
             await self._check_not_overtaken(seen, consistency)
             raise
@@ -152,7 +152,7 @@ class TrustedKeys:
             # A lagging member may not know the change yet.
             listed = await self.follow_changes(LINEARIZABLE)
         keys = self.keys
-        valid = keys.valid_at(datetime.now(timezone.utc))
+        valid = keys.valid_at(datetime.now(UTC))
         facts = SignerFacts(
             names_valid_key=any(key.signer in signers_of(note.note) for key in valid),
             exceeds_failover=keys.find_exceeded_end(note) is not None,
@@ -202,7 +202,7 @@ class TrustedKeys:
                 current = await self._fetcher.fetch_checkpoint(LINEARIZABLE, current=True)
                 if not self.is_trusted(current):
                     await self.follow_changes(LINEARIZABLE)
-            except (UnavailableError, ProtocolError):  # Neither shows that there is none.
+            except UnavailableError, ProtocolError:  # Neither shows that there is none.
                 raise
             except ScribeError:
                 break
@@ -213,7 +213,7 @@ class TrustedKeys:
 
 def _is_trusted(keys: Keys, note: Checkpoint) -> bool:
     try:
-        keys.check(note, datetime.now(timezone.utc))
+        keys.check(note, datetime.now(UTC))
     except VerificationError:
         return False
     return True

@@ -20,7 +20,7 @@ from ._trust_rules import Failover, find_lost_seqs, relate_origins
 from ._wire import Params
 
 # Consistency proofs that arrived with another response, by their two sizes.
-Paths = Mapping[tuple[int, int], list[bytes]]
+type Paths = Mapping[tuple[int, int], list[bytes]]
 
 
 def link_sizes(since: int, seen: Checkpoint, path: list[bytes]) -> Paths:

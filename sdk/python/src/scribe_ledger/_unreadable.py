@@ -29,7 +29,7 @@ class UnreadableValues:
         # A node's events about earlier seqs are repetitions.
         self._next_seq: dict[Cause, int] = {}
 
-    async def __aenter__(self) -> "UnreadableValues":
+    async def __aenter__(self) -> UnreadableValues:
         return self
 
     async def __aexit__(self, *_: object) -> None:

@@ -39,7 +39,7 @@ _ERASED_SUBJECT = re.compile(rb'\{"erasure":.*?"subject_id":"([0-9a-f]{32})"')
 
 # Receives the erasures of a watch. An asynchronous client awaits its result, if that is awaitable.
 OnErasure = Callable[[Erasure], object]
-Events = AsyncGenerator[list[Entry], None]  # Each has one entry, or those of a whole batch.
+type Events = AsyncGenerator[list[Entry]]  # Each has one entry, or those of a whole batch.
 
 
 class ErasureCallbacks(NamedTuple):
@@ -260,7 +260,7 @@ class _Cursor:
             return entries
 
 
-async def flatten(events: Events) -> AsyncGenerator[Entry, None]:
+async def flatten(events: Events) -> AsyncGenerator[Entry]:
     async with aclosing(events):
         async for entries in events:
             for entry in entries:
@@ -275,7 +275,7 @@ def _find_erased_subjects(lines: Iterable[bytes]) -> Iterator[str]:
 
 async def _read_lines(
     transport: Transport, exchange: Exchange, unread: deque[bytes]
-) -> AsyncGenerator[bytes, None]:
+) -> AsyncGenerator[bytes]:
     """Yield the complete lines of a response. Those that have arrived wait in `unread`."""
     pending = bytearray()
     while chunk := await transport.read_chunk(exchange):

@@ -8,7 +8,7 @@ import os
 import socket
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Generator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from functools import partial
@@ -52,7 +52,7 @@ class _Flight:
         return await layer.send(request, self.attach)
 
     @contextmanager
-    def explaining(self) -> Iterator[None]:
+    def explaining(self) -> Generator[None]:
         """Convert the error that `abandon` causes to HangError."""
         try:
             yield
@@ -207,6 +207,6 @@ class Watchdog:
                 run(exchange.close())
         except httpx.TimeoutException:
             return None
-        except (httpx.TransportError, OSError):
+        except httpx.TransportError, OSError:
             return False
         return exchange.status < 500  # Otherwise it is a proxy whose node is down.

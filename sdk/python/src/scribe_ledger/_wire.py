@@ -19,7 +19,7 @@ from ._proofs.record import SYSTEM_PRINCIPALS
 from ._results import Batch, Entry
 from ._streams import Spool
 
-Params = dict[str, str | bytes | int | datetime | tuple[str, ...] | None]
+type Params = dict[str, str | bytes | int | datetime | tuple[str, ...] | None]
 
 # A page can hold a value of 64 MiB in which every byte is escaped.
 MAX_RESPONSE_BYTES = 512 << 20
@@ -169,7 +169,7 @@ def parse_problem(
     try:
         is_problem = headers.get("Content-Type", "").startswith("application/problem+json")
         problem = dict(json.loads(text)) if is_problem else {"detail": text}
-    except (ValueError, TypeError, RecursionError):
+    except ValueError, TypeError, RecursionError:
         problem = {"detail": text}
 
     is_untyped = not is_listed and not problem.get("type")

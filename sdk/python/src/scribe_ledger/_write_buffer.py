@@ -25,8 +25,8 @@ from ._wire import TOO_LARGE, Request, Response, parse_failure, parsing
 from ._write_checks import Claim, parse_claim
 from ._writes import INHERIT_HEADER, Writes, generate_idempotency_key, unjustified
 
-Outcome = Claim | ServerError
-Result = Outcome | OutcomeUnknownError
+type Outcome = Claim | ServerError
+type Result = Outcome | OutcomeUnknownError
 
 _MEDIA_TYPE = "application/x-ndjson"
 _MAX_OPS = 4096

@@ -43,7 +43,7 @@ _LOOP_END_SECONDS = 5.0  # The response of a web server may be waiting for that 
 _MAX_REPORTED_KEYS = 10
 
 # The writers that owe their caller a result or an error, with the process that they belong to.
-_unfinished: dict["AsyncWriter", int] = {}
+_unfinished: dict[AsyncWriter, int] = {}
 _exiting: set[int] = set()  # has this process once its final flush has begun
 _IMPORTING_PID = os.getpid()
 
@@ -95,7 +95,7 @@ class AsyncWriter:
         if self._pid != os.getpid():
             self._reset()
 
-    async def __aenter__(self) -> "AsyncWriter":
+    async def __aenter__(self) -> AsyncWriter:
         self._has_ended = False
         self._is_in_block = True
         return self
@@ -417,9 +417,7 @@ def _list_unfinished() -> list[AsyncWriter]:
 @cache
 def _register_exit(pid: int) -> None:
     """Arrange the final flush, once in each process."""
-    atexit.register(_flush_at_exit)
-    if util := sys.modules.get("multiprocessing.util"):  # Its workers skip atexit.
-        util.Finalize(None, _flush_at_exit, exitpriority=0)
+    atexit.register(_flush_at_exit)  # multiprocessing clears the handlers that a worker inherits.
     if signals := sys.modules.get("celery.signals"):
         # After this signal, the parent may terminate the worker at any time.
         signals.worker_process_shutdown.connect(lambda **_: _flush_at_exit(), weak=False)

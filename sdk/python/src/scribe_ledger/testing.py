@@ -6,7 +6,7 @@ import shutil
 import subprocess
 import tempfile
 import time
-from collections.abc import Iterator
+from collections.abc import Generator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
@@ -27,7 +27,7 @@ class Node:
 
 
 @contextmanager
-def run_node(*flags: str) -> Iterator[Node]:
+def run_node(*flags: str) -> Generator[Node]:
     """Run a node with an empty ledger on free ports, and delete its data afterwards.
 
     The program is $TEST_SCRIBE_NODE, or scribe-node on the PATH. Flags are passed to it, and
@@ -53,7 +53,7 @@ def run_node(*flags: str) -> Iterator[Node]:
             process.wait()
 
 
-def _wait_until_signing(process: "subprocess.Popen[bytes]", log: Path) -> Node:
+def _wait_until_signing(process: subprocess.Popen[bytes], log: Path) -> Node:
     """Read the address and the key from the node's own output, which needs no credentials."""
     deadline = time.monotonic() + _START_TIMEOUT
     while True:

@@ -4,7 +4,7 @@ from bisect import bisect_right
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from .._encoding import AsOf, KeyRange
 from .._errors import VerificationError, require
@@ -12,8 +12,6 @@ from .._results import Batch, Checkpoint
 from .chain import DESCRIPTOR
 from .note import parse_checkpoint
 from .record import SEGMENT, Record, parse_record
-
-T = TypeVar("T")
 
 MEDIA_TYPE = "application/vnd.scribe.state-proof"
 MAX_UINT = (1 << 53) - 1
@@ -197,7 +195,7 @@ class Reader:
         data = self.take(32 * self.take_uint())
         return [data[i : i + 32] for i in range(0, len(data), 32)]
 
-    def take_steps(self, take_item: Callable[[], T]) -> Iterator[tuple[int, T]]:
+    def take_steps[T](self, take_item: Callable[[], T]) -> Iterator[tuple[int, T]]:
         number = -1
         for _ in self.take_count():
             number += self.take_uint() + 1

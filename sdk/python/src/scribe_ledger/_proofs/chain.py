@@ -37,7 +37,7 @@ class Segment(NamedTuple):
     def identity(self) -> tuple[int, int, bytes]:
         return self.first_seq, self.last_seq, self.root
 
-    def overlaps(self, other: "Segment") -> bool:
+    def overlaps(self, other: Segment) -> bool:
         return self.first_seq <= other.last_seq and other.first_seq <= self.last_seq
 
     def check_seq(self, record: Record) -> None:

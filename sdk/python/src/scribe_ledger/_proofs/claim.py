@@ -1,15 +1,12 @@
 """The claim of an evidence file: the keys and the period for which its records are complete."""
 
-import re
 from base64 import b64encode
 from datetime import datetime
 
-from .._encoding import KeyRange, decode_key, format_time, parse_time, to_bytes, to_micros
+from .._encoding import TIME, KeyRange, decode_key, format_time, parse_time, to_bytes, to_micros
 from .._errors import VerificationError, require
 from .._results import EvidenceClaim
 from .document import Document
-
-_TIME = re.compile(r"\d{4}-\d\d-\d\dT([01]\d|2[0-3]):\d\d:\d\d\.\d{6}Z", re.ASCII)
 
 
 def take_claim(fields: Document) -> EvidenceClaim:
@@ -65,7 +62,7 @@ def take_optional(fields: Document, name: str) -> bytes:
 
 def take_time(fields: Document, name: str) -> datetime:
     text = fields.take(name, str)
-    require(_TIME.fullmatch(text), f"{name} is not a time in UTC with six fractional digits")
+    require(TIME.fullmatch(text), f"{name} is not a time in UTC with six fractional digits")
     try:
         return parse_time(text)
     except ValueError:

@@ -58,7 +58,7 @@ class Definition(NamedTuple):
     def compute_span(self, eq: tuple[str, ...], from_: str, to: str) -> KeyRange:
         """Return the keys of the rows that a query selects."""
         require(len(eq) + bool(from_ or to) <= len(self.fields), "the query has too many values")
-        prefix = self._header + b"".join(map(_encode, self.fields, eq))
+        prefix = self._header + b"".join(map(_encode, self.fields, eq, strict=False))
         start, end = (text and prefix + _encode(self.fields[len(eq)], text) for text in (from_, to))
         return KeyRange.of(prefix, start, end)
 
@@ -68,7 +68,7 @@ class Definition(NamedTuple):
         """Return the keys that a span selects in a supplement, and those of uncovered documents."""
         header = prefix = self._supplement_header + bytes([clear])
         uncovered = []
-        for value in map(_encode, self.fields, eq):
+        for value in map(_encode, self.fields, eq, strict=False):
             uncovered.append(KeyRange(prefix + _MARKER, prefix + _LEAST_VALUE))
             prefix += value
         if is_bounded or not eq:
@@ -200,7 +200,7 @@ def _encode_time(text: str) -> bytes | None:
     if not (match := _TIME.fullmatch(text)):
         return None
     date, clock, fraction, offset = match.groups("")
-    exact = f"{date}T{clock or '00:00:00'}.{fraction:0<6.6}{offset or '+00:00'}"
+    exact = f"{date}T{clock or '00:00:00'}.{fraction or '0'}{offset or 'Z'}"
     try:
         return (to_micros(datetime.fromisoformat(exact)) + (1 << 63)).to_bytes(8, "big")
     except ValueError:

@@ -2,13 +2,11 @@
 
 import json
 from binascii import a2b_base64, b2a_base64
-from typing import Any, TypeVar
+from typing import Any
 
 from .._errors import VerificationError, require
 from .envelope import SubjectClaim
 from .record import Record, parse_record
-
-T = TypeVar("T")
 
 
 class Document:
@@ -23,21 +21,21 @@ class Document:
     def __contains__(self, name: str) -> bool:
         return name in self._fields
 
-    def copy(self) -> "Document":
+    def copy(self) -> Document:
         return Document(list(self._fields.items()))
 
-    def take(self, name: str, kind: type[T]) -> T:
+    def take[T](self, name: str, kind: type[T]) -> T:
         value = self._fields.pop(name, None)
         if type(value) is not kind:
             raise VerificationError(f"invalid proof: the field {name} is missing or invalid")
         return value
 
-    def take_list(self, name: str, kind: type[T]) -> list[T]:
+    def take_list[T](self, name: str, kind: type[T]) -> list[T]:
         items = self.take(name, list)
         require(set(map(type, items)) <= {kind}, "an element of a list has the wrong type")
         return items
 
-    def take_nullable(self, name: str) -> "Document | None":
+    def take_nullable(self, name: str) -> Document | None:
         return None if self._fields.get(name) is None else self.take(name, Document)
 
     def take_hash(self, name: str) -> bytes:

@@ -82,7 +82,7 @@ def parse_valid_changes(notes: Iterable[str]) -> Iterator[Change]:
     for note in notes:
         try:
             yield parse_change(note)
-        except (ValueError, VerificationError):
+        except ValueError, VerificationError:
             continue
 
 
@@ -96,7 +96,7 @@ class Keys:
     # The keys that a failover has replaced. They stay valid up to the end of their origin.
     former: tuple[TrustedKey, ...] = field(default=(), compare=False)
 
-    def with_given(self, verifiers: Iterable[Verifier]) -> "Keys":
+    def with_given(self, verifiers: Iterable[Verifier]) -> Keys:
         """Return the keys that follow from verifiers, if there are any, and the known changes."""
         current = tuple(map(TrustedKey, dict.fromkeys(verifiers)))
         given = tuple(sorted(key.verifier.text for key in current))
@@ -104,7 +104,7 @@ class Keys:
             return self
         return Keys(given, current, self.changes).follow(self.changes)
 
-    def follow(self, changes: Iterable[Change]) -> "Keys":
+    def follow(self, changes: Iterable[Change]) -> Keys:
         """Apply, in order, the changes that a trusted key without an expiry has signed."""
         keys = self
         for change in changes:
@@ -138,7 +138,7 @@ class Keys:
                 return True
         return False
 
-    def is_restored_since(self, earlier: "Keys") -> bool:
+    def is_restored_since(self, earlier: Keys) -> bool:
         """Report whether a key is of an origin that is new, and that no failover leads to."""
         formers = {key.origin for key, _ in earlier.current}
         added = {key.origin for key, _ in self.current} - formers
@@ -188,7 +188,7 @@ class Keys:
     def valid_at(self, now: datetime) -> list[Verifier]:
         return [key for key, until in self.current + self.former if not until or now < until]
 
-    def _rotate(self, change: Change, retired: list[TrustedKey]) -> "Keys":
+    def _rotate(self, change: Change, retired: list[TrustedKey]) -> Keys:
         if not retired:
             return self
         expiries = dict(self.current)
@@ -203,7 +203,7 @@ class Keys:
                 kept.setdefault(verifier, earliest)
         return replace(self, current=tuple(TrustedKey(*item) for item in kept.items()))
 
-    def _fail_over(self, change: Change, origin: str, signers: list[TrustedKey]) -> "Keys":
+    def _fail_over(self, change: Change, origin: str, signers: list[TrustedKey]) -> Keys:
         former = tuple(key for key in self.current if key.verifier.origin == origin)
         if not any(key in former for key in signers):
             return self
@@ -215,7 +215,7 @@ class Keys:
         known = self.succession_of(end.origin)
         return known is not None and (known.end, known.origin) != (end, change.origin)
 
-    def _keep(self, change: Change, *, is_applied: bool) -> "Keys":
+    def _keep(self, change: Change, *, is_applied: bool) -> Keys:
         """Store a change. Copies can differ in their signatures, so one that applied wins."""
         by_body = {kept.body: kept for kept in self.changes}
         if is_applied or change.body not in by_body:

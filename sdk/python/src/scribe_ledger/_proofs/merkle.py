@@ -27,7 +27,7 @@ def root_of(hashes: Sequence[bytes]) -> bytes:
     """Return the root of the tree with one or more leaf hashes."""
     while len(hashes) > 1:
         unpaired = hashes[len(hashes) & ~1 :]
-        hashes = [*map(node_hash, hashes[::2], hashes[1::2]), *unpaired]
+        hashes = [*map(node_hash, hashes[::2], hashes[1::2], strict=False), *unpaired]
     return hashes[0]
 
 

@@ -6,7 +6,7 @@ from .._encoding import KeyRange
 from .._errors import UnprovableError, require
 from .binary import Reader
 
-Prefixes = tuple[bytes, ...]  # empty for all keys
+type Prefixes = tuple[bytes, ...]  # empty for all keys
 
 _MAX_PREFIXES = 32
 

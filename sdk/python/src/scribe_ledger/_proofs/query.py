@@ -31,8 +31,8 @@ from .shown import ShownLeaves, take_leaves
 from .statement import QUERY_FORMAT, Head, Statement, take_rows
 from .stateproof import ShownState
 
-_Match = tuple[Row, Record]  # a row and the version that it names
-_Gap = tuple[Row, Row]  # the shown rows on both sides of omitted rows of their group
+type _Match = tuple[Row, Record]  # a row and the version that it names
+type _Gap = tuple[Row, Row]  # the shown rows on both sides of omitted rows of their group
 
 
 @dataclass

@@ -151,7 +151,7 @@ def parse_record(data: bytes) -> Record:
         type_end = key_end + 1 + data[key_end]
         principal_end = type_end + 1 + data[type_end]
         size, digest = _TAIL.unpack_from(data, principal_end)
-    except (struct.error, IndexError):
+    except struct.error, IndexError:
         raise VerificationError("invalid proof: a record is truncated") from None
     require(version == 1, "a record has an unknown format version")
     require(PUT <= op <= SEGMENT, "a record has an unknown op")

@@ -31,7 +31,7 @@ def parse_state(text: str) -> State:
         return State(Keys(), parse_checkpoint(text.rstrip("\r\n") + "\n"))
     try:
         return _parse_fields(json.loads(text))
-    except (LookupError, TypeError, AttributeError, RecursionError):
+    except LookupError, TypeError, AttributeError, RecursionError:
         raise ValueError("a field is missing or has the wrong type") from None
 
 

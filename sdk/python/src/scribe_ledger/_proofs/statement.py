@@ -16,7 +16,7 @@ from .record import DELETE, PUT, Record
 RANGE_FORMAT, QUERY_FORMAT = "scribe-evidence-v1", "scribe-index-evidence-v1"
 _EXTRACT_FORMATS = "scribe-evidence-v2", "scribe-index-evidence-v2"
 
-Rows = list[tuple[Record, bytes | None, SubjectClaim]]
+type Rows = list[tuple[Record, bytes | None, SubjectClaim]]
 
 
 class Head:

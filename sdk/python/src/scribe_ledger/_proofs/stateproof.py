@@ -18,7 +18,7 @@ from .ranges import select_newest
 from .record import SEGMENT, Record
 from .shown import Run, ShownLeaves
 
-Opened = tuple[bytes, SubjectClaim]  # a checked value with its subject
+type Opened = tuple[bytes, SubjectClaim]  # a checked value with its subject
 
 _SEQ = attrgetter("seq")
 _MAX_VIEW_ENTRIES = 4096  # which also bounds its runs
