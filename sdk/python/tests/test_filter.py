@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from scribe_ledger import Client, Put, ServerError
+from scribe_ledger import Client, Put, ServerError, UnprovableError
 from scribe_ledger.testing import Node
 
 FIELDS = [
@@ -123,3 +123,14 @@ def test_unreadable_paths_are_counted(
         assert next(entries).key == f"{prefix}3"
         entries.close()
         assert "could not read the path in 2 values" in caplog.messages[-1]
+
+
+def test_value_that_is_too_deep_for_a_node(scribe_node: Node) -> None:
+    with Client(scribe_node.url) as plain:
+        for depth in 10_000, 10_001:
+            plain.put(str(depth), b'{"a":1,"b":%b%b}' % (b"[" * (depth - 1), b"]" * (depth - 1)))
+        assert [entry.key for entry in plain.range(filter="a == 1")] == ["10000"]
+    with Client(scribe_node.url, verify=scribe_node.verifier_key) as client:
+        assert [entry.key for entry in client.range("10000", filter="a == 1")] == ["10000"]
+        with pytest.raises(UnprovableError, match="nested this deeply"):
+            list(client.range("10001", filter="a == 1"))

@@ -177,7 +177,8 @@ def test_handler_prints_a_rejection(
 
 def test_handler_survives_dict_config_fork_and_exit(node: Node, prefix: str) -> None:
     script = f"""
-import logging.config, os, scribe_ledger
+import logging.config, os, scribe_ledger, warnings
+warnings.filterwarnings("ignore", "This process .* is multi-threaded")  # The timer is a thread.
 ledger = scribe_ledger.Client({node.url!r})
 handler = {{"class": "scribe_ledger.LogHandler", "client": ledger, "prefix": {prefix!r}}}
 root = {{"handlers": ["ledger"], "level": "DEBUG"}}

@@ -1,8 +1,11 @@
 """The parser of records accepts all data that a client can write, and nothing but strict JSON."""
 
-import sys
+import json
+import threading
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from datetime import UTC, datetime
+from typing import Any
 
 import pytest
 
@@ -37,6 +40,17 @@ def nest(text: bytes) -> bytes:
     return b"[" * DEPTH + text + b"]" * DEPTH
 
 
+def parse_on_small_stack(text: bytes) -> Any:
+    """Parse in a thread whose stack is too small for the recursive parser."""
+    size = threading.stack_size(256 << 10)
+    try:
+        with ThreadPoolExecutor(1) as pool:
+            assert isinstance(pool.submit(json.loads, text).exception(), RecursionError)
+            return pool.submit(parse_strict_json, text).result()
+    finally:
+        threading.stack_size(size)
+
+
 @pytest.mark.parametrize("name", DATA)
 def test_any_data_leaves_a_record_valid(name: str) -> None:
     assert list(parse_applied_adds(to_entry(HEAD + b'"data":%b,' % DATA[name] + SALT))) == [2, 3]
@@ -66,19 +80,14 @@ def test_the_deepest_data_is_compared_or_rejected(subject: str | None) -> None:
     assert redeliver(overridden, {"a": 1}, subject) == "applied_before"
     try:
         outcome = redeliver(nest(b""), to_nested_list(DEPTH), subject)
-    except ValueError as error:  # How deep json can encode depends on the interpreter.
+    except ValueError as error:  # How deep json can encode depends on the size of the stack.
         outcome = str(error)
     assert outcome in ("applied_before", "the data of a transfer is nested too deeply")
 
 
 def test_no_interpreter_writes_deeper_data() -> None:
-    limit = sys.getrecursionlimit()
-    sys.setrecursionlimit(2 * DEPTH)
-    try:
-        with pytest.raises(ValueError, match="nested too deeply"):
-            redeliver(b"1", to_nested_list(DEPTH + 1), None)
-    finally:
-        sys.setrecursionlimit(limit)
+    with pytest.raises(ValueError, match="nested too deeply"):
+        redeliver(b"1", to_nested_list(DEPTH + 1), None)
     assert redeliver(b"1", ['"' + "[" * DEPTH, *[[]] * DEPTH], None) == "conflict"
 
 
@@ -109,7 +118,7 @@ def test_lenient_json_is_a_foreign_value(value: bytes) -> None:
     "text", [b'{ "a" : [ ] , "b":{},\n"a":[1.0, "]", null ,{"c":true}] }', b"[[],[[]],{}]", b'"x"']
 )
 def test_depth_does_not_change_a_value(text: bytes) -> None:
-    value = parse_strict_json(nest(text))
+    value = parse_on_small_stack(nest(text))
     for _ in range(DEPTH):
         [value] = value
     assert is_same_json(value, parse_strict_json(text))
@@ -133,4 +142,4 @@ def test_depth_does_not_change_a_value(text: bytes) -> None:
 )
 def test_depth_does_not_hide_an_error(text: bytes) -> None:
     with pytest.raises(ValueError, match=r"(?i)expect|name|follows"):
-        parse_strict_json(nest(text))
+        parse_on_small_stack(nest(text))

@@ -4,6 +4,7 @@ import json
 from base64 import b64decode, b64encode
 from collections.abc import Callable
 from dataclasses import replace
+from datetime import datetime
 from pathlib import Path
 from typing import Any
 
@@ -366,6 +367,21 @@ def test_span(vector: Fields) -> None:
 def test_hint(vector: Fields) -> None:
     _, hint = compile_filter(vector["filter"])
     assert hint == vector["hint"]
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "2026-03-01T24:00:00.000000Z",
+        "2026-W09-7T09:30:00.000000Z",
+        "20260301T093000.0000000000Z",
+        "2026-03-01T09:30:00,000000Z",
+    ],
+)
+def test_ledger_time_has_one_spelling(text: str) -> None:
+    assert datetime.fromisoformat(text)
+    with pytest.raises(ValueError, match="invalid time"):
+        parse_time(text)
 
 
 @pytest.mark.parametrize("vector", json.loads(TIMES.read_bytes())["forms"])

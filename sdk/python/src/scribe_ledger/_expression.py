@@ -7,7 +7,7 @@ from enum import IntEnum
 from typing import Any, Literal, NamedTuple, NoReturn
 
 from ._errors import UnprovableError
-from ._json_values import OTHER, Instant, compare, parse_json, to_instant, to_number
+from ._json_values import OTHER, Instant, compare, is_deeper_than, parse_json, to_instant, to_number
 from ._path_search import PathSearch
 
 type Cause = Literal["time", "path"]
@@ -45,6 +45,7 @@ class Verdict(IntEnum):
 type Test = Callable[[Any], Verdict]
 
 _MAX_BYTES, _MAX_DEPTH = 4096, 32
+_MAX_VALUE_DEPTH = 10_000  # that of Go's encoding/json
 _TOKEN = re.compile(
     r"""(?P<string>"(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)*'|`[^`]*`)
       | (?P<number>(?:[0-9][0-9_]*(?:\.[0-9_]*)?|\.[0-9][0-9_]*)(?:[eE][+-]?[0-9_]+)?)
@@ -77,13 +78,22 @@ def compile_filter(text: str) -> tuple[Callable[[bytes], Verdict], str]:
 
     def test_value(value: bytes) -> Verdict:
         try:
-            return test(parse_json(value))
+            return test(_parse_within_depth(value))
         except ValueError:
             return Verdict.MISMATCH
         except RecursionError:
             raise UnprovableError("cannot filter a value that is nested this deeply") from None
 
     return test_value, parser.hint
+
+
+def _parse_within_depth(value: bytes) -> Any:
+    """Like `parse_json`, but raise RecursionError for JSON that is too deep for a node."""
+    parsed = parse_json(value)
+    # Only the size of the stack limits the interpreter, which could match what a node omits.
+    if is_deeper_than(value, _MAX_VALUE_DEPTH):
+        raise RecursionError
+    return parsed
 
 
 class _Token(NamedTuple):

@@ -177,7 +177,7 @@ def _encode_data(data: Any) -> bytes:
         text = encode_json(data)
     except RecursionError:
         raise ValueError(_TOO_DEEP) from None
-    # The interpreter's own limit depends on its version and settings, and can exceed the format's.
+    # The interpreter's own limit depends on the size of the stack, and can exceed the format's.
     if is_deeper_than(text, _MAX_DATA_DEPTH):
         raise ValueError(_TOO_DEEP)
     # SQL engines reject a whole export if one value has half of a surrogate pair.
