@@ -67,16 +67,16 @@ test-sql: lint-sql $(BIN)/versitygw ## test the exchange of data with Parquet re
 	$(GO) test -tags sql -count 1 -parallel 4 $(E2E)/sql
 
 .PHONY: test-spark
-test-spark: $(SQL_TOOLS)/stamp ## compare a Parquet export in Spark and fastparquet (needs Python and Java 17)
+test-spark: $(SQL_TOOLS)/stamp ## compare a Parquet export in Spark and fastparquet (needs Python and Java 25)
 	$(SQL_TOOLS)/bin/pip install --quiet --disable-pip-version-check --no-compile -r $(E2E)/sql/requirements-spark.txt
 	$(GO) test -tags sql -count 1 $(E2E)/sql -run '^TestReadersFindEveryValue$$' -readers pyspark,fastparquet
 
 .PHONY: lint-java
-lint-java: ## lint all Java files (needs Debian's checkstyle)
-	checkstyle -c .ci/checkstyle.xml $$(git ls-files -co --exclude-standard '*.java')
+lint-java: ## lint all Java files (needs JDK 25 and Maven 3.10)
+	mvn --batch-mode --quiet --file .ci/checkstyle/pom.xml exec:exec -Dfiles="$$(git ls-files -co --exclude-standard '*.java' | xargs)"
 
 .PHONY: test-java
-test-java: $(BIN)/versitygw ## test the generated Java clients, and the Java example while the leader and the gateway are killed (needs JDK 17, Maven, supervisord and logrotate)
+test-java: $(BIN)/versitygw ## test the generated Java clients, and the Java example while the leader and the gateway are killed (needs JDK 25, Maven 3.10, supervisord and logrotate)
 	$(GO) test -tags java -count 1 -timeout 20m $(E2E)/java
 
 HOST_DURATION ?= 10m

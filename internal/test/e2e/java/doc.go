@@ -2,6 +2,6 @@
 // gateway and the node, and runs examples/payments-java while processes are killed, and on a host
 // with supervisord and logrotate.
 //
-// `make test-java` runs it, with the build tag java. It needs JDK 17 and Maven, which downloads the
-// generator and the clients' libraries. Every client is generated in a temporary directory.
+// `make test-java` runs it, with the build tag java. It needs JDK 25 and Maven 3.10, which downloads
+// the generator and the clients' libraries. Every client is generated in a temporary directory.
 package java

@@ -3,13 +3,13 @@
 package java
 
 import (
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 // TestNodeClient generates the default Java client from the document that a node serves, builds it
@@ -17,7 +17,7 @@ import (
 func TestNodeClient(t *testing.T) {
 	const (
 		generatorVersion = "7.27.0"
-		dependencyPlugin = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1"
+		dependencyPlugin = "org.apache.maven.plugins:maven-dependency-plugin:3.11.0"
 	)
 	node := e2e.Start(t, e2e.Options{Env: []string{e2e.NewMasterKeyFile(t).Env()}})
 	dir := t.TempDir()
@@ -38,9 +38,6 @@ func TestNodeClient(t *testing.T) {
 	runMaven(t, dir, dependencyPlugin+":copy", "-DoutputDirectory="+dir,
 		"-Dartifact=org.openapitools:openapi-generator-cli:"+generatorVersion)
 	runJava("-jar", "openapi-generator-cli-"+generatorVersion+".jar", "generate", "-g", "java", "-i", document)
-	if err := os.CopyFS(filepath.Join(dir, "src/main/java"), os.DirFS("testdata/nodeclient")); err != nil {
-		t.Fatal(err)
-	}
 	runMaven(t, dir, "compile", dependencyPlugin+":copy-dependencies")
 
 	const want = `paid: 3 entries, balances [-70, 70]
@@ -53,7 +50,10 @@ range: [accounts/ann=-70, accounts/shop=70]
 range: [orders/1=one book of ann]
 subject with a missing key: false
 `
-	got := runJava("-cp", "target/classes:target/dependency/*", "NodeCalls", node.URL(""))
+	// The caller runs from source, because the generator's pom.xml compiles for Java 8.
+	caller, err := filepath.Abs("testdata/nodeclient/NodeCalls.java")
+	testkit.NoError(t, err)
+	got := runJava("-cp", classPathOf(dir), caller, node.URL(""))
 	if got != want {
 		t.Errorf("got:\n%s\nwant:\n%s", got, want)
 	}

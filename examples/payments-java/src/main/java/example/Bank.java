@@ -65,7 +65,7 @@ final class Bank {
         TransferAdd credit = new TransferAdd().key(BALANCES + payee).amount(Long.toString(cents)).ifExists(true);
         Transfer transfer = new Transfer().key("payments/" + id).adds(List.of(debit, credit));
         TransferRequest request = new TransferRequest().addTransfersItem(transfer);
-        return call(() -> gateway.transfer(request)).getResults().get(0);
+        return call(() -> gateway.transfer(request)).getResults().getFirst();
     }
 
     /** Returns the balance of every account. */

@@ -7,11 +7,8 @@ import java.nio.file.Path;
 import java.util.Scanner;
 
 /** A worker that reads commands from standard input, where a real one would read a queue. */
-public final class Main {
-    private Main() {
-    }
-
-    public static void main(String[] args) throws InterruptedException {
+final class Main {
+    void main(String[] args) throws InterruptedException {
         if (args.length != 2) {
             System.err.println("usage: example.Main GATEWAY_URL ACCESS_KEY_FILE < COMMANDS");
             System.exit(2);
@@ -29,9 +26,9 @@ public final class Main {
             bank.openAccount(words[1]);
         } else if (words[0].equals("pay") && words.length == 5) {
             TransferResult result = bank.pay(words[1], words[2], words[3], Long.parseLong(words[4]));
-            System.out.println("payment " + words[1] + ": " + describeOutcome(result));
+            IO.println("payment " + words[1] + ": " + describeOutcome(result));
         } else if (line.equals("balances")) {
-            System.out.println("balances: " + bank.readBalances());
+            IO.println("balances: " + bank.readBalances());
         } else if (!line.isEmpty()) {
             throw new IllegalArgumentException("expected open NAME, pay ID PAYER PAYEE CENTS or balances: " + line);
         }

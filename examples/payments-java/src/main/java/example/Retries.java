@@ -1,5 +1,6 @@
 package example;
 
+import java.time.Duration;
 import java.util.Set;
 import java.util.function.Supplier;
 import org.springframework.web.client.RestClientException;
@@ -8,7 +9,7 @@ import org.springframework.web.client.RestClientResponseException;
 /** Repeats a call while the gateway or the ledger is unavailable. */
 final class Retries {
     private static final int MAX_ATTEMPTS = 60;
-    private static final long PAUSE_MILLIS = 1000;
+    private static final Duration PAUSE = Duration.ofSeconds(1);
     // 502 is absent: it reports a failed verification, which a successful retry would hide.
     private static final Set<Integer> TEMPORARY_STATUSES = Set.of(429, 503, 504);
 
@@ -25,7 +26,7 @@ final class Retries {
                     throw error;
                 }
                 System.err.println("retrying: " + error.getMessage());
-                Thread.sleep(PAUSE_MILLIS);
+                Thread.sleep(PAUSE);
             }
         }
         return request.get();
