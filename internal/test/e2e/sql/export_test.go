@@ -205,6 +205,9 @@ func TestExportDetectsOmissions(t *testing.T) {
 	for _, kept := range []string{"acme/a", "acme/b"} {
 		endpoint := s.startProxy("/v1/entries", func(r *http.Request) {
 			q := r.URL.Query()
+			if q.Get("prefix") != "acme/" {
+				return // The export first proves the reserved prefix.
+			}
 			q.Set("prefix", kept)
 			r.URL.RawQuery = q.Encode()
 		})
