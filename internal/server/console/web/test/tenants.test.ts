@@ -298,7 +298,7 @@ test("an expired value and its subject are not called erased", async () => {
   await button(page, "Evidence").click();
   await button(page, "Continue").click();
   const html = await download(button(page, "Save as HTML"));
-  expect(html.text.match(/"scribe-page" content="(\d+)"/)?.[1]).toBe("13");
+  expect(html.text.match(/"scribe-page" content="(\d+)"/)?.[1]).toBe("14");
   await dialog.getByRole("button", { name: "Close" }).last().click();
   await go(page, "verify");
   const file = { name: html.name, mimeType: "", buffer: Buffer.from(html.text) };
