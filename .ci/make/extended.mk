@@ -39,7 +39,7 @@ e2e: ## run the end-to-end tests at full size: 30 leaders killed, 100,000 operat
 
 .PHONY: prism
 prism: ## run the contract test through Prism, a proxy that validates against openapi.yaml (needs npm)
-	npm install --prefix $(BIN)/prism --ignore-scripts --no-audit --no-fund @stoplight/prism-cli@5.14.2
+	npm install --prefix $(BIN)/prism --ignore-scripts --no-audit --no-fund @stoplight/prism-cli@5.16.0
 	$(GO) test $(E2E)/smoke -run '^TestContract$$' -count 1 -v -prism $(abspath $(BIN))/prism/node_modules/.bin/prism
 
 .PHONY: proxies

@@ -15,7 +15,7 @@ jobs:
     timeout-minutes: 45
     # The scripts install Debian's packages as root.
     container:
-      image: node:22-bookworm
+      image: node:26-bookworm
       options: --init
     env:
       # The checkout belongs to the runner's user, so git would reject it as root.

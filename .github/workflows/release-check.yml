@@ -13,7 +13,7 @@ jobs:
     timeout-minutes: 360
     # The scripts install Debian's packages as root.
     container:
-      image: node:22-bookworm
+      image: node:26-bookworm
       options: --init --privileged # some checks create namespaces and mount file systems
     env:
       # The checkout belongs to the runner's user, so git would reject it as root.

@@ -28,7 +28,7 @@ jobs:
           go-version-file: go.mod
       - uses: actions/setup-node@v5
         with:
-          node-version: 22
+          node-version: 26
       - run: make site SITE=dist/site
       - uses: actions/upload-pages-artifact@v4
         with:

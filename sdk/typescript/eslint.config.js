@@ -1,8 +1,9 @@
 import js from "@eslint/js";
+import { defineConfig } from "eslint/config";
 import ts from "typescript-eslint";
 
 // Paths are relative to the repository, so that the example is checked too.
-export default ts.config(
+export default defineConfig(
   js.configs.recommended,
   ts.configs.strict,
   {

@@ -1,7 +1,8 @@
 import js from "@eslint/js";
+import { defineConfig } from "eslint/config";
 import ts from "typescript-eslint";
 
 // tsc finds undefined names, and knows the globals of Node.js and of browsers.
-export default ts.config(js.configs.recommended, ts.configs.strict, {
+export default defineConfig(js.configs.recommended, ts.configs.strict, {
   rules: { "no-undef": "off" },
 });

@@ -2,7 +2,7 @@
 import Slugger from "github-slugger";
 import MarkdownIt from "markdown-it";
 
-/** @typedef {import("markdown-it/lib/token.mjs").default} Token */
+/** @typedef {import("markdown-it").Token} Token */
 
 const parser = new MarkdownIt({ html: true });
 
@@ -35,7 +35,7 @@ export function outline(markdown) {
       const end = inlines.findIndex((token, j) => j > start && token.type === "link_close");
       items.push({
         text: plainText(inlines.slice(start, end)),
-        href: inline.attrGet("href") ?? "",
+        href: String(inline.attrGet("href") ?? ""),
       });
     }
   }
@@ -59,7 +59,8 @@ export function createRenderer(resolveLink) {
         const isImage = inline.type === "image";
         const attribute = isImage ? "src" : "href";
         const href = inline.attrGet(attribute);
-        if (href !== null) inline.attrSet(attribute, resolveLink(env.source, href, isImage));
+        if (href === null) continue;
+        inline.attrSet(attribute, resolveLink(String(env.source), String(href), isImage));
       }
     }
   });

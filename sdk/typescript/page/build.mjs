@@ -7,13 +7,13 @@
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { URL, fileURLToPath } from "node:url";
 import { build, transform } from "esbuild";
 
-const MAX_BYTES = 80_000;
+const MAX_BYTES = 84_500;
+const NOTICE = "/*! Includes @noble/hashes: MIT License, Copyright (c) 2022 Paul Miller */";
 const HASHES = "client/evidence_pages.txt";
 
-const here = fileURLToPath(new URL(".", import.meta.url));
+const here = import.meta.dirname;
 const inRepository = (path) => join(here, "../../..", path);
 const read = (path) =>
   existsSync(path) ? readFileSync(path, "utf8").replaceAll("\r\n", "\n") : "";
@@ -39,7 +39,8 @@ async function bundle(entry, loader) {
 }
 
 async function buildTemplate() {
-  const [script, style] = await Promise.all([bundle("main.ts", "js"), bundle("page.css", "css")]);
+  const [code, style] = await Promise.all([bundle("main.ts", "js"), bundle("page.css", "css")]);
+  const script = NOTICE + code;
   const parts = {
     "<script></script>": `<script>${script}</script>`,
     "<style></style>": `<style>${style}</style>`,

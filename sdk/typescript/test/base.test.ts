@@ -1,23 +1,34 @@
 import { createHash, randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { runInNewContext } from "node:vm";
 import { expect, test } from "vitest";
+import { toByteString } from "../dist/base/bytes.js";
 import { formatJson, parseJson } from "../dist/base/json.js";
-import { Sha256 } from "../dist/base/sha256.js";
+import { Sha256, sha256 } from "../dist/base/sha256.js";
 import { USER_AGENT } from "../dist/http/transport.js";
 import { REPOSITORY } from "./harness.js";
 
-test("SHA-256 agrees with Node.js at every padding boundary", () => {
+test("SHA-256 agrees with Node.js wherever the input is split", () => {
   const hash = new Sha256();
-  for (let length = 0; length < 300; length++) {
+  for (let length = 0; length < 600; length++) {
     const data = randomBytes(length);
     const got = hash
       .reset()
       .update(data.subarray(0, length % 71))
       .update(data.subarray(length % 71))
       .digest();
-    expect(got).toBe(createHash("sha256").update(data).digest("hex"));
+    const want = createHash("sha256").update(data).digest("hex");
+    expect(got).toBe(want);
+    expect(hash.size).toBe(length);
+    expect(sha256(toByteString(data))).toBe(want);
   }
+});
+
+test("SHA-256 takes a subclass of another realm's Uint8Array", () => {
+  const code = "new (class Buffer extends Uint8Array {})(1000).fill(7, 500).subarray(100)";
+  const data = runInNewContext(code) as Uint8Array;
+  expect(sha256(data)).toBe(createHash("sha256").update(data).digest("hex"));
 });
 
 test("the JSON parser accepts what JSON.parse accepts", () => {

@@ -7,7 +7,6 @@ import * as scribe from "scribe-ledger";
 import { accessKeyFile, tlsFetch, trustFile, verifierKeyFile } from "scribe-ledger/node";
 import "./recordrejections.mjs";
 import { FETCHES, relay, shiftClocks } from "./relayed.mjs";
-import "./warmfetch.mjs";
 
 const KINDS = [
   [scribe.AddRejectedError, "add_rejected"],

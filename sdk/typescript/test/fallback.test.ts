@@ -48,6 +48,13 @@ test("a page on plain HTTP verifies with the fallback, and keeps its trust state
   await expect(checkCheckpoint(forged, ledger.key)).rejects.toThrow("a signature is invalid");
 });
 
+test("trustStorage rejects the locks of Node.js, which exclude no other process", async () => {
+  const setItem = vi.fn();
+  const trust = trustStorage({ getItem: () => null, setItem });
+  await expect(trust.update(() => "state")).rejects.toThrow("in Node.js, use trustFile");
+  expect(setItem).not.toHaveBeenCalled();
+});
+
 test("the fallback is used only if WebCrypto lacks Ed25519", async () => {
   const note = await ledger.read("/checkpoint");
   const fallback = vi.fn(verifyInNode);

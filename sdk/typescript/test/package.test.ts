@@ -100,9 +100,8 @@ async function runCommonJs(): Promise<void> {
       console.log((await client.get("cjs")).text(), imported.ScribeError === ScribeError);
     });`;
   writeFileSync(join(project, "main.cjs"), program);
-  // With this flag, require cannot load an ES module, as under Jest and before Node.js 20.19.
-  const flag = "--no-experimental-require-module";
-  for (const flags of [[], process.allowedNodeEnvironmentFlags.has(flag) ? [flag] : []])
+  // With this flag, require cannot load an ES module, as under Jest.
+  for (const flags of [[], ["--no-require-module"]])
     expect(await inProject("node", ...flags, "main.cjs")).toBe("loaded true\n");
 }
 
@@ -119,7 +118,9 @@ test("the tarball works in a CommonJS project, with its types", async () => {
   const resolutions = { node10: "commonjs", node16: "node16", bundler: "esnext" };
   for (const [moduleResolution, module] of Object.entries(resolutions)) {
     const options = { moduleResolution, module, target: "es2022", strict: true, noEmit: true };
-    const config = { compilerOptions: { ...options, skipLibCheck: true }, files: ["typed.ts"] };
+    // TypeScript 6 deprecates node10.
+    const compilerOptions = { ...options, skipLibCheck: true, ignoreDeprecations: "6.0" };
+    const config = { compilerOptions, files: ["typed.ts"] };
     writeFileSync(join(project, "tsconfig.json"), JSON.stringify(config));
     expect(await inProject(join(PACKAGE, "node_modules/.bin/tsc"))).toBe("");
   }
@@ -131,6 +132,7 @@ test("a git URL runs the quick start and the example", async () => {
     "package.json",
     ".gitignore",
     "sdk/typescript/src",
+    "sdk/typescript/finish.js",
     "sdk/typescript/package.json",
     "sdk/typescript/tsconfig.build.json",
   ]) {

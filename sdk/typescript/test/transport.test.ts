@@ -38,7 +38,7 @@ test("a missing route is blamed on the endpoint", async () => {
 });
 
 test("the timeout ends a response whose body never settles", async () => {
-  // Node.js 20 returns such a body, which ignores the signal, if its gzip data is corrupt.
+  // A caller's fetch can return such a body, which ignores the signal.
   const headers = { "x-scribe-seq": "0", "x-scribe-time": "2026-03-01T10:00:00Z" };
   const fetch = () => Promise.resolve(new Response(new ReadableStream(), { headers }));
   const client = new Client(ledger.url, { fetch, timeoutMs: 20, attempts: 1 });

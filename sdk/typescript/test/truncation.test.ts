@@ -33,12 +33,14 @@ async function startFailingProxy(share: number, compresses: boolean): Promise<st
     const upstream = await forward(request);
     const headers = new Headers(upstream.headers);
     headers.set("connection", "close");
+    headers.delete("transfer-encoding");
     let body: Uint8Array = new Uint8Array(await upstream.arrayBuffer());
     if (compresses && request.headers["accept-encoding"]?.includes("gzip")) {
       body = gzipSync(body);
       headers.set("content-encoding", "gzip");
       headers.delete("content-length");
     }
+    response.removeHeader("transfer-encoding"); // With chunks, fetch itself detects the early end.
     response.writeHead(upstream.status, Object.fromEntries(headers));
 
     const [path] = String(request.url).split("?");

@@ -2,14 +2,9 @@
 // Usage: node verdict.mjs PAGE KEYFILE [PNG]
 
 import { readFileSync } from "node:fs";
-import { URL, pathToFileURL } from "node:url";
-import { transform } from "esbuild";
+import { pathToFileURL } from "node:url";
 import { chromium } from "playwright-core";
-
-// Node.js 20 cannot import TypeScript.
-const source = readFileSync(new URL("chromium.ts", import.meta.url));
-const { code } = await transform(source, { loader: "ts" });
-const { launchOptions } = await import("data:text/javascript," + encodeURIComponent(code));
+import { launchOptions } from "./chromium.ts";
 
 const [file, keyFile, path] = process.argv.slice(2);
 const key = readFileSync(keyFile, "utf8");

@@ -121,6 +121,8 @@ const { outputFiles } = await build({
   format: "esm",
   target: ["chrome111", "firefox115", "safari16.4"],
   legalComments: "none",
+  // The SDK's sources use the console's copy, so the SDK's tools need not be installed.
+  alias: { "@noble/hashes": "@noble/hashes" },
   plugins: [splitTemplate, omitUnused],
   write: false,
 });

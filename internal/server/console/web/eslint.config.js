@@ -1,9 +1,10 @@
 import js from "@eslint/js";
+import { defineConfig } from "eslint/config";
 import ts from "typescript-eslint";
 
 const MARKUP = "/^(dangerouslySetInnerHTML|innerHTML|outerHTML|insertAdjacentHTML|srcdoc)$/";
 
-export default ts.config(js.configs.recommended, ts.configs.strict, {
+export default defineConfig(js.configs.recommended, ts.configs.strict, {
   files: ["src/**"],
   rules: {
     "no-restricted-globals": ["error", "Buffer", "process"],

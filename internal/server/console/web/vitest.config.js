@@ -3,6 +3,7 @@ import { defineConfig } from "vitest/config";
 
 export default defineConfig({
   resolve: {
+    dedupe: ["@noble/hashes"], // The SDK's sources use the console's copy.
     alias: {
       "scribe-ledger": join(import.meta.dirname, "../../../../sdk/typescript/src/index.ts"),
     },

@@ -22,7 +22,7 @@ export function setEd25519Fallback(verify: Ed25519Verify | undefined): void {
 export function requireEd25519(): void {
   if (fallback ?? webCrypto()) return;
   throw new ScribeError(
-    "cannot verify: WebCrypto is missing; serve the page over HTTPS or from localhost, call setEd25519Fallback, or use Node.js 20 or later",
+    "cannot verify: WebCrypto is missing; serve the page over HTTPS or from localhost, or call setEd25519Fallback",
   );
 }
 

@@ -5,7 +5,7 @@ interface Process {
   versions?: { node?: string; electron?: string };
   /** Set by Node.js while the listeners of "exit" run. */
   _exiting?: boolean;
-  /** Exists since Node.js 20.16. */
+  /** A bundler's or a Worker's substitute for the process may lack it. */
   getBuiltinModule?(id: string): unknown;
   on(event: "beforeExit" | "exit", listener: () => void): void;
 }

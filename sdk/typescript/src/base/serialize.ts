@@ -76,7 +76,7 @@ function fitsNumber(digits: string): boolean {
  */
 export function stringifyExactly(root: unknown): string | undefined {
   const places = new Map<object, Place>();
-  // Node.js 20 lacks JSON.rawJSON, so a bigint is first written as a string with this mark.
+  // Some supported browsers lack JSON.rawJSON, so a bigint is first a string with this mark.
   let mark: string | undefined;
   // The replacer gets each value after its `toJSON` method, if it has one.
   const text = JSON.stringify(root, function (this: object, name, value: unknown) {

@@ -65,7 +65,7 @@ export class Exchange {
     const chunks: Bytes[] = [];
     const reader = this.response.body?.getReader();
     for (let size = 0; reader;) {
-      // In Node.js 20, a body with corrupt gzip data neither ends nor observes the signal.
+      // The body from a caller's `fetch` may not observe the signal.
       const { done, value } = await abortable(reader.read(), this.signal);
       if (done) break;
       chunks.push(value);

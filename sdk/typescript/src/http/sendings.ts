@@ -9,7 +9,7 @@ import { isBrowser, nodeProcess } from "../base/runtime.js";
 import { isBadPort, isCertificateRejected, isUnsent } from "./problem.js";
 
 export const ATTEMPT_HEADER = "x-scribe-attempt";
-/** Finds that header in undici's list of names and values, or in the text of its older versions. */
+/** Finds that header in undici's list of names and values, or in the text of a caller's undici 5. */
 const ATTEMPT_PATTERN = /x-scribe-attempt\W+([\w-]+)/i;
 
 /** The part of `node:diagnostics_channel` that is used here. */
@@ -89,7 +89,7 @@ export function findSendings(id: string | undefined): Sendings | undefined {
 }
 
 /** Subscribes to the requests of every copy of undici in the process, once. */
-export function observeUndici(channels: Channels | undefined): void {
+function observeUndici(channels: Channels | undefined): void {
   if (isSubscribed || !channels) return;
   isSubscribed = true;
 

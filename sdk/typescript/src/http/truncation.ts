@@ -1,6 +1,8 @@
-// Detects a response that has ended early, where `fetch` does not. If a response has no length and
-// closes its connection, Node.js 20 takes a broken connection for the end of the body. A part of a
-// value would then be returned as the value, and a part of a proof would be a violation.
+// Detects a response that has ended early, where `fetch` does not. If a response has neither a
+// length nor chunks, a broken connection looks like the end of the body, and Node.js and Bun also
+// accept incomplete gzip data. Over HTTP/2, Node.js takes a stream that is reset without an error
+// code for complete. A part of a value would then be returned as the value, and a part of a proof
+// would be a violation.
 //
 // A node sends a length with everything but long JSON pages and NDJSON, whose syntax shows their end.
 // A proxy removes the length if it compresses, so the other routes ask it not to.
@@ -29,9 +31,10 @@ export function isCompressible(path: string): boolean {
 }
 
 /** Reports whether a body that `fetch` has delivered as complete is only a part of the response. */
-export function isTruncated({ ok, headers }: Response, body: Uint8Array): boolean {
+export function isTruncated({ ok, url, headers }: Response, body: Uint8Array): boolean {
   const closesConnection = headers.get("connection")?.toLowerCase() === "close";
-  const hasUncheckedEnd = closesConnection && !headers.has("content-length");
+  const mayBeHttp2 = /^https:/.test(url) && !headers.has("transfer-encoding");
+  const hasUncheckedEnd = (closesConnection || mayBeHttp2) && !headers.has("content-length");
   // A stored value need not have the syntax that its content type names.
   const isValue = headers.has("x-scribe-seq");
   if (!ok || !hasUncheckedEnd || isValue) return false;

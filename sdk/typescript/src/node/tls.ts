@@ -1,5 +1,4 @@
 import { X509Certificate, createPrivateKey } from "node:crypto";
-import diagnostics from "node:diagnostics_channel";
 import { readFileSync } from "node:fs";
 import type { IncomingMessage } from "node:http";
 import { Agent, request } from "node:https";
@@ -9,7 +8,7 @@ import { chunksOf, streamOf } from "../base/async.js";
 import { type Data, decodeFile } from "../base/bytes.js";
 import { checkArgument } from "../errors.js";
 import type { Fetch } from "../http/fetch.js";
-import { ATTEMPT_HEADER, findSendings, observeUndici } from "../http/sendings.js";
+import { ATTEMPT_HEADER, findSendings } from "../http/sendings.js";
 import { checkOptions } from "../options.js";
 import { reloading } from "./reload.js";
 
@@ -49,8 +48,6 @@ export function tlsFetch(options: TlsOptions): Fetch {
     ? "tlsFetch cannot use its files"
     : "tlsFetch needs the contents of PEM files, or their paths as caFile, certFile and keyFile";
   const reload = reloading<Pool>(failure, (previous) => loadPool(options, previous));
-  // Plain HTTP goes through undici, which the client cannot observe by itself before Node.js 20.16.
-  observeUndici(diagnostics);
   const send: Fetch = (url, init) =>
     url.startsWith("https:") ? sendWith(reload(false).agent, url, init) : fetch(url, init);
   if (hasFiles) send.reload = (wasRejected) => reload(wasRejected).agent;

@@ -41,14 +41,17 @@ export function trustStorage(
     name,
     load: () => Promise.resolve().then(load),
     async update(change, signal) {
-      const locks = (globalThis.navigator as Partial<Navigator> | undefined)?.locks;
+      const { locks, userAgent } = (globalThis.navigator as Partial<Navigator> | undefined) ?? {};
+      // Processes of Node.js can share a storage, but each has its own Web Locks.
+      const hasSharedLocks = locks && !userAgent?.startsWith("Node.js/");
       const save = () => {
         const next = change(load());
         if (next !== undefined) storage.setItem(name, next);
       };
-      if (locks) await locks.request(name, { signal }, save);
+      if (hasSharedLocks) await locks.request(name, { signal }, save);
       else if ((globalThis.isSecureContext as boolean | undefined) === false) save();
-      else throw new TrustStoreError("Web Locks are missing; in Node.js, use trustFile");
+      else
+        throw new TrustStoreError("a browser's Web Locks are missing; in Node.js, use trustFile");
     },
   };
 }
