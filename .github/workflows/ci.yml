@@ -36,12 +36,11 @@ jobs:
       - uses: stCarolas/setup-maven@v5
         with:
           maven-version: 3.10.3
+      # actions/setup-python has no builds for Debian.
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
-      # actions/setup-python has no builds for Debian.
-      - name: Set up Python
-        run: |
-          micromamba create -y -p /opt/python -c conda-forge python=3.15
-          echo /opt/python/bin >>"$GITHUB_PATH"
+          environment-name: python
+          create-args: python=3.15
       - run: .ci/run
+        shell: micromamba-shell {0} # has that Python on its PATH
