@@ -2,7 +2,7 @@
 
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
-import { createSecureServer } from "node:http2";
+import { type ServerHttp2Stream, createSecureServer } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { Client, type Fetch } from "scribe-ledger";
@@ -47,7 +47,7 @@ test("a list retries a response whose stream is reset without an error code", as
     cert: readFileSync(pathOf("node1")),
     key: readFileSync(pathOf("node1-key")),
   });
-  proxy.on("stream", async (stream, headers) => {
+  proxy.on("stream", async (stream: ServerHttp2Stream, headers) => {
     const body = await ledger.read(String(headers[":path"]));
     const isFirst = requests++ === 0;
     // While the stream waits for trailers, destroying it does not end it first.
