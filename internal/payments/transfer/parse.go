@@ -1,13 +1,11 @@
 package transfer
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"unicode/utf8"
 
@@ -64,10 +62,6 @@ func (r *Record) check() error {
 	return nil
 }
 
-// An object has the fields of a JSON object that are not null. Decoding into a struct would instead ignore
-// the case of names, and merge a repeated field with the earlier one.
-type object map[string]json.RawMessage
-
 // A parser keeps the first error, and continues with the other fields.
 type parser struct{ err error }
 
@@ -83,38 +77,6 @@ func (p *parser) object(text []byte, name string) object {
 		p.fail("its %s is not a JSON object", name)
 	}
 	return fields
-}
-
-// decodeObject decodes each field by itself. Package json limits the depth of a value, and a record is one
-// level deeper than the deepest data that a client accepts.
-func decodeObject(text []byte) (object, error) {
-	decoder := json.NewDecoder(bytes.NewReader(text))
-	if first, err := decoder.Token(); err != nil || first != json.Delim('{') {
-		return nil, errors.New("no object")
-	}
-	fields := object{}
-	for decoder.More() {
-		token, err := decoder.Token()
-		if err != nil {
-			return nil, err
-		}
-		var value json.RawMessage
-		if err := decoder.Decode(&value); err != nil {
-			return nil, err
-		}
-		name, _ := token.(string) // The decoder has rejected any other token.
-		fields[name] = value
-		if string(value) == "null" {
-			delete(fields, name)
-		}
-	}
-	if last, err := decoder.Token(); err != nil || last != json.Delim('}') {
-		return nil, errors.New("no end of the object")
-	}
-	if _, err := decoder.Token(); err != io.EOF {
-		return nil, errors.New("text after the object")
-	}
-	return fields, nil
 }
 
 // UnwrapData returns the data in the value of the entry that holds it for a subject, and reports whether

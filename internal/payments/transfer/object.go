@@ -1,0 +1,84 @@
+package transfer
+
+import (
+	"bytes"
+	"encoding/json"
+	"encoding/json/jsontext"
+	"errors"
+)
+
+const whiteSpace = " \t\r\n"
+
+var errNoObject = errors.New("no JSON object")
+
+// An object has the fields of a JSON object that are not null. Decoding into a struct would instead ignore
+// the case of names, and merge a repeated field with the earlier one.
+type object map[string]json.RawMessage
+
+// decodeObject decodes each field by itself. A decoder limits the depth of its whole input, and a record is
+// one level deeper than the deepest data that a client accepts.
+func decodeObject(text []byte) (object, error) {
+	s := objectScanner{rest: text}
+	if !s.skip("{") {
+		return nil, errNoObject
+	}
+
+	fields := object{}
+	for isFirst := true; !s.skip("}"); isFirst = false {
+		if !isFirst && !s.skip(",") {
+			return nil, errNoObject
+		}
+		name, value, err := s.readField()
+		if err != nil {
+			return nil, err
+		}
+		fields[name] = value
+		if string(value) == "null" {
+			delete(fields, name)
+		}
+	}
+
+	if len(bytes.TrimLeft(s.rest, whiteSpace)) > 0 {
+		return nil, errors.New("text after the object")
+	}
+	return fields, nil
+}
+
+// An objectScanner reads the punctuation of an object, and leaves names and values to the decoder.
+type objectScanner struct {
+	rest    []byte
+	decoder jsontext.Decoder
+}
+
+// skip skips a delimiter, and reports whether it came next.
+func (s *objectScanner) skip(delimiter string) (isFound bool) {
+	s.rest, isFound = bytes.CutPrefix(bytes.TrimLeft(s.rest, whiteSpace), []byte(delimiter))
+	return isFound
+}
+
+func (s *objectScanner) readField() (name string, value json.RawMessage, _ error) {
+	quoted, err := s.readValue()
+	if err != nil {
+		return "", nil, err
+	}
+	if quoted[0] != '"' || !s.skip(":") {
+		return "", nil, errNoObject
+	}
+	if err := json.Unmarshal(quoted, &name); err != nil {
+		return "", nil, err
+	}
+
+	value, err = s.readValue()
+	return name, value, err
+}
+
+func (s *objectScanner) readValue() (json.RawMessage, error) {
+	s.decoder.Reset(bytes.NewBuffer(s.rest), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+	value, err := s.decoder.ReadValue()
+	if err != nil {
+		return nil, err
+	}
+
+	s.rest = s.rest[s.decoder.InputOffset():]
+	return bytes.Clone(value), nil
+}

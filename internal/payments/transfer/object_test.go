@@ -1,0 +1,33 @@
+package transfer
+
+import (
+	"bytes"
+	"encoding/json"
+	"maps"
+	"testing"
+)
+
+// FuzzDecodeObject compares decodeObject with package json, which accepts the same objects up to its depth.
+func FuzzDecodeObject(f *testing.F) {
+	for _, seed := range []string{
+		`{}`, ` { "a" : 1 , "b" : [ {"c":"}"} ] } `, `{"a":1,"a":null}`, `{"\u0061":true,"\ud800":-1.5e3}`, `{"a":{"b":1,"b":2}}`,
+		``, `null`, `[]`, `{`, `{,}`, `{"a"}`, `{"a":}`, `{"a":1,}`, `{"a":1 "b":2}`, `{null:1}`, `{"a":01}`, `{"a":1}}`, `{"a":truex}`,
+	} {
+		f.Add([]byte(seed))
+	}
+
+	f.Fuzz(func(t *testing.T, text []byte) {
+		if len(text) > 10_000 {
+			t.Skip("it may be too deep for package json")
+		}
+		var want object
+		isObject := json.Unmarshal(text, &want) == nil && want != nil
+		maps.DeleteFunc(want, func(_ string, value json.RawMessage) bool { return string(value) == "null" })
+
+		got, err := decodeObject(text)
+		isSame := maps.EqualFunc(got, want, func(a, b json.RawMessage) bool { return bytes.Equal(a, b) })
+		if (err == nil) != isObject || (isObject && !isSame) {
+			t.Errorf("%q: got %q and %v, want %q", text, got, err, want)
+		}
+	})
+}
