@@ -161,7 +161,7 @@ func listFlagSections(cmd *cobra.Command) []flagSection {
 			flags.SortFlags = false
 			sections = append(sections, flagSection{heading, flags})
 		}
-		sections[len(sections)-1].flags.AddFlag(flag)
+		sections[len(sections)-1].flags.AddFlag(withoutBoolSyntax(flag))
 	}
 	for _, flag := range own {
 		heading, _ := locateFlag(flag)
@@ -173,6 +173,16 @@ func listFlagSections(cmd *cobra.Command) []flagSection {
 		}
 	}
 	return sections
+}
+
+// withoutBoolSyntax returns a copy of flag for the help. pflag would follow the name of each switch with
+// "[=true|false]", which leaves less room for all descriptions.
+func withoutBoolSyntax(flag *pflag.Flag) *pflag.Flag {
+	shown := *flag
+	if flag.Value.Type() == "bool" {
+		shown.Value = struct{ pflag.Value }{flag.Value} // hides the method IsBoolFlag
+	}
+	return &shown
 }
 
 // locateFlag returns the heading under which the help lists flag, and its position. The position of a
