@@ -88,6 +88,13 @@ test.each(times.verdicts)(
   },
 );
 
+test("a filter does not omit a value that is too deep for this client alone", () => {
+  const nested = (depth: number) => `{"a":1,"b":${"[".repeat(depth)}${"]".repeat(depth)}}`;
+  expect(outcomeOf("a == 1", nested(1000)).matches).toBe(true);
+  expect(() => outcomeOf("a == 1", nested(3000))).toThrow("nested this deeply");
+  expect(outcomeOf("a == 1", "[".repeat(3000)).matches).toBe(false);
+});
+
 const paths = loadVectors<{
   filter: string;
   value: string;

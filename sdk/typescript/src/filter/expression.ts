@@ -3,7 +3,7 @@
 
 import { toBytes, toText } from "../base/bytes.js";
 import { type Json, parseJson } from "../base/json.js";
-import { checkArgument } from "../errors.js";
+import { UnprovableError, checkArgument } from "../errors.js";
 import { type Path, isUnreadablePath } from "./path.js";
 import { readTime } from "./time.js";
 import { type Token, Tokens } from "./tokens.js";
@@ -59,15 +59,31 @@ export function compileFilter(filter: string): Filter {
   if (parser.peek().kind !== "end")
     parser.fail(parser.peek(), "expected and, or, or the end of the filter");
   const testValue = (value: Uint8Array) => {
-    let root: Json;
-    try {
-      root = parseJson(toText(value).trim(), "first");
-    } catch {
-      return MISMATCH;
-    }
-    return test(root);
+    const root = parseValue(value);
+    return root === undefined ? MISMATCH : test(root);
   };
   return { testValue, hint: parser.hint };
+}
+
+/** Parses a stored value, or returns undefined if it is not JSON. */
+function parseValue(value: Uint8Array): Json | undefined {
+  const text = toText(value).trim();
+  try {
+    return parseJson(text, "first");
+  } catch {
+    if (!isJson(text)) return undefined;
+    // A node reads deeper values than parseJson does, so a mismatch could omit what the node selects.
+    throw new UnprovableError("cannot filter a value that is nested this deeply");
+  }
+}
+
+function isJson(text: string): boolean {
+  try {
+    JSON.parse(text);
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 class Parser extends Tokens {
