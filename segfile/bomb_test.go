@@ -3,7 +3,6 @@ package segfile
 import (
 	"testing"
 
-	"github.com/klauspost/compress/s2"
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
@@ -18,7 +17,8 @@ func TestBombs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for m, stored := range map[method][]byte{methodS2: s2.Encode(nil, zeros), methodZstd: z.EncodeAll(zeros, nil)} {
+	_, withS2 := (&encoder{method: methodS2}).encode(zeros)
+	for m, stored := range map[method][]byte{methodS2: withS2, methodZstd: z.EncodeAll(zeros, nil)} {
 		for _, rawLen := range []uint32{0, 100, MaxBlockBytes, uint32(len(zeros))} {
 			block := make([]byte, blockHeaderLen, blockHeaderLen+len(stored))
 			head := blockHeader{method: m, rawLen: rawLen, storedLen: uint32(len(stored))}

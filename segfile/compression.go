@@ -66,6 +66,7 @@ func (e *encoder) encode(raw []byte) (method, []byte) {
 		if n := s2.MaxEncodedLen(len(raw)); cap(e.buf) < n {
 			e.buf = make([]byte, n)
 		}
+		//lint:ignore SA1019 S2 is part of the segment format, and its successor is not.
 		e.buf = s2.Encode(e.buf[:cap(e.buf)], raw)
 	case methodZstd:
 		e.buf = e.zstd.EncodeAll(raw, e.buf[:0])
