@@ -150,8 +150,7 @@ func (t *transferRequest) recordOps(record transfer.Record) []BatchOp {
 	if !record.HasSubject && string(t.data) != jsonNull {
 		record.Data = t.data
 	}
-	value, _ := json.Marshal(record) // It cannot fail, because the data is valid JSON.
-	ops := []BatchOp{{Op: OpPut, Key: t.key, Value: value, ContentType: integer.TransferContentType, If: IfAbsent(), NoSubject: true}}
+	ops := []BatchOp{{Op: OpPut, Key: t.key, Value: record.Encode(), ContentType: integer.TransferContentType, If: IfAbsent(), NoSubject: true}}
 	if record.HasSubject {
 		ops = append(ops, BatchOp{Op: OpPut, Key: t.dataKey(), Value: t.wrappedData(), ContentType: "application/json", If: IfAbsent(), Subject: t.subject})
 	}

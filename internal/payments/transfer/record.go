@@ -1,9 +1,11 @@
 package transfer
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"math/big"
+	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/payments/integer"
 )
@@ -21,7 +23,7 @@ const (
 	Declined = "declined"
 )
 
-// A Record is the stored form of a transfer. Encode it with json.Marshal, and decode it with Parse.
+// A Record is the stored form of a transfer. Encode it with Encode, and decode it with Parse.
 type Record struct {
 	Outcome    string          `json:"outcome"`
 	Adds       []Add           `json:"adds"`
@@ -29,6 +31,20 @@ type Record struct {
 	Data       json.RawMessage `json:"data,omitempty"` // nil for null
 	HasSubject bool            `json:"has_subject,omitempty"`
 	Salt       string          `json:"salt"`
+}
+
+// Encode returns the stored form. r.Data must be nil or valid JSON.
+func (r Record) Encode() []byte {
+	data := r.Data
+	r.Data = nil
+	text, _ := json.Marshal(r) // Strings and booleans always encode.
+	if data == nil {
+		return text
+	}
+
+	// The encoder would reject the deepest valid data, because it counts the record's own level too.
+	salt := bytes.LastIndex(text, []byte(`"salt":`))
+	return slices.Concat(text[:salt], []byte(`"data":`), data, []byte(","), text[salt:])
 }
 
 // An Add is a debit or a credit. Its numbers are in their shortest decimal form, and an absent bound is empty.
