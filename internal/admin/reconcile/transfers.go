@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"bytes"
 	"encoding/json"
 	"slices"
 
@@ -42,7 +43,9 @@ func describeTransfers(w *write, deferred deferredAccounts) {
 		}
 		record, err := transfer.Parse(r.Value)
 		group := GroupReview
-		if err == nil {
+		if !canEmbed(record.Data) {
+			record.Data = nil
+		} else if err == nil {
 			group = deferred.place(record.Adds, classifyTransfer(record, r, w.rows[i+1:]))
 		}
 		r.Transfer = &Transfer{Key: r.Key(), Adds: record.Adds, Data: record.Data}
@@ -50,6 +53,13 @@ func describeTransfers(w *write, deferred deferredAccounts) {
 			r.Transfer.Withheld = group
 		}
 	}
+}
+
+// canEmbed reports whether data stays within the depth of package json inside a report. Otherwise one
+// record would keep the report, or its line in a file, from being written.
+func canEmbed(data json.RawMessage) bool {
+	const enclosingLevels = 8
+	return json.Valid(slices.Concat(bytes.Repeat([]byte("["), enclosingLevels), data, bytes.Repeat([]byte("]"), enclosingLevels)))
 }
 
 // classifyTransfer returns the group of the record in row r. following is the rest of r's write.

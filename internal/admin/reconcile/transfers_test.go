@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/scribe-ledger/scribe/client"
@@ -20,6 +21,9 @@ func TestTransferGroups(t *testing.T) {
 	const adds = `"adds":[{"key":"a","amount":"-1"},{"key":"b","amount":"1"}],"salt":"000102030405060708090a0b0c0d0e0f"}`
 	const applied = `{"outcome":"applied",` + adds
 	both := []string{"a", "b"}
+	withData := func(depth int) string {
+		return `{"outcome":"applied","data":` + strings.Repeat("[", depth) + strings.Repeat("]", depth) + "," + adds
+	}
 	for name, tc := range map[string]struct {
 		record    string
 		row       Row
@@ -37,6 +41,8 @@ func TestTransferGroups(t *testing.T) {
 		"binary key":            {applied, Row{Origin: Origin{KeyB64: []byte{0xff}}}, both, GroupReview},
 		"another letter case":   {`{"Outcome":"applied",` + adds, Row{}, both, GroupReview},
 		"not JSON":              {"{", Row{}, both, GroupReview},
+		"deep data":             {withData(9000), Row{}, both, GroupPay},
+		"the deepest data":      {withData(10_000), Row{}, both, GroupReview},
 	} {
 		row := &tc.row
 		row.Op, row.ContentType, row.Value = client.OpPut, integer.TransferContentType, []byte(tc.record)
@@ -48,6 +54,9 @@ func TestTransferGroups(t *testing.T) {
 		var got TransferGroup
 		if row.Transfer != nil {
 			got = cmp.Or(row.Transfer.Withheld, GroupPay)
+			if len(encode([]*Row{row})) == 0 {
+				t.Errorf("%s: its row cannot be encoded", name)
+			}
 		}
 		if got != tc.want {
 			t.Errorf("%s: got %q, want %q", name, got, tc.want)
