@@ -3,10 +3,12 @@ package client
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"iter"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
 )
@@ -69,6 +71,7 @@ func (c *Client) proveLimits(ctx context.Context, claim callerClaim) (*provenAcc
 
 // ReservedPrefix returns the prefix under which only the ledger itself writes, or "" if the ledger has
 // no access keys. With Options.Verifiers, that prefix is proven by the entry of the first access key.
+// It is then also "" if a gateway adds an access key that cannot read it.
 func (c *Client) ReservedPrefix(ctx context.Context) (string, error) {
 	claim, err := c.fetchCallerClaim(ctx)
 	if err != nil {
@@ -93,10 +96,21 @@ func (c *Client) ReservedPrefix(ctx context.Context) (string, error) {
 		return prefix, c.proveReservedPrefix(ctx, prefix)
 	}
 	own, err := c.proveLimits(ctx, claim)
+	if errors.Is(err, ErrUnprovable) && !claim.canReadReserved() {
+		// A gateway adds the access key. Callers then omit nothing, so a false claim hides no entry.
+		return "", nil
+	}
 	if err != nil {
 		return "", err
 	}
 	return own.reservedPrefix, nil
+}
+
+// canReadReserved reports whether one of the caller's prefixes overlaps the reserved prefix.
+func (claim callerClaim) canReadReserved() bool {
+	return slices.ContainsFunc(claim.Prefixes, func(prefix string) bool {
+		return strings.HasPrefix(prefix, claim.ReservedPrefix) || strings.HasPrefix(claim.ReservedPrefix, prefix)
+	})
 }
 
 // proveReservedPrefix proves that the folder of the access keys under prefix begins with an anonymous
