@@ -91,7 +91,8 @@ func TestBackupFailsWhileFormerPlaceHasErasedKey(t *testing.T) {
 	setDefaultRetention(t, server)
 	names, _ := filepath.Glob(filepath.Join(keys, "subjects/*/*/*"))
 	_, err := server.Client().PutObject(t.Context(), &s3.PutObjectInput{Bucket: &server.LockedBucket,
-		Key: aws.String("keys" + filepath.ToSlash(strings.TrimPrefix(names[0], keys))), Body: strings.NewReader("key")})
+		Key: aws.String("keys" + filepath.ToSlash(strings.TrimPrefix(names[0], keys))), Body: strings.NewReader("key"),
+		ChecksumAlgorithm: types.ChecksumAlgorithmSha256}) // a locked bucket requires a checksum
 	testkit.NoError(t, err)
 	testkit.NoError(t, os.WriteFile(filepath.Join(place.URL, "subject-keys.json"),
 		[]byte(`{"format":1,"place":"s3://`+server.LockedBucket+`/keys"}`), 0o600))
