@@ -14,7 +14,7 @@ node_modules/.installed: package.json package-lock.json
 	npm ci --ignore-scripts --no-audit --no-fund
 	touch $@
 
-dist/index.js: node_modules/.installed tsconfig.build.json finish.js $(SOURCES)
+dist/index.js: node_modules/.installed tsconfig.build.json src/finish.js $(SOURCES)
 	rm -rf dist
 	npm run --silent prepare
 

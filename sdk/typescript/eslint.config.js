@@ -8,7 +8,7 @@ export default defineConfig(
   ts.configs.strict,
   {
     // A missing await would skip a check. These rules need types, which makes them slow.
-    files: ["sdk/typescript/src/**"],
+    files: ["sdk/typescript/src/**/*.ts"],
     languageOptions: {
       parserOptions: { project: "tsconfig.build.json", tsconfigRootDir: import.meta.dirname },
     },
@@ -19,7 +19,7 @@ export default defineConfig(
   },
   {
     // The main entry also runs in browsers.
-    files: ["sdk/typescript/src/**"],
+    files: ["sdk/typescript/src/**/*.ts"],
     ignores: ["sdk/typescript/src/node/**"],
     rules: {
       "no-restricted-imports": ["error", { patterns: ["node:*"] }],

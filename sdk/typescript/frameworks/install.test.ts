@@ -57,7 +57,7 @@ const newProject = () => mkdtempSync(join(ledger.dir, "project-"));
 beforeAll(async () => {
   ledger = await new Ledger().start();
   clone = join(ledger.dir, "clone");
-  const sources = ["src", "LICENSE", "vendor.js", "finish.js", "tsconfig.build.json"];
+  const sources = ["src", "LICENSE", "vendor.js", "tsconfig.build.json"];
   for (const name of [...sources, "package.json", "package-lock.json"])
     cpSync(join(PACKAGE, name), join(clone, "sdk/typescript", name), { recursive: true });
 

@@ -8,7 +8,7 @@ import { findPackageJSON } from "node:module";
 import { dirname, join } from "node:path";
 import { build } from "esbuild";
 
-const ROOT = import.meta.dirname;
+const ROOT = dirname(import.meta.dirname);
 const FOLDERS = { esm: "dist", cjs: "dist/cjs" };
 
 const library = dirname(findPackageJSON("@noble/hashes", import.meta.url));

@@ -132,7 +132,6 @@ test("a git URL runs the quick start and the example", async () => {
     "package.json",
     ".gitignore",
     "sdk/typescript/src",
-    "sdk/typescript/finish.js",
     "sdk/typescript/package.json",
     "sdk/typescript/tsconfig.build.json",
   ]) {
