@@ -138,6 +138,14 @@ func (k *Keys) postponeIfKept(ctx context.Context, id erasure.SubjectID, ordered
 // its successor. The store does not keep such a key.
 func (k *Keys) checkAdoption(ctx context.Context, key erasure.KeyID) error {
 	k.owner.Refresh(ctx)
+	if _, err := k.owner.KeptUntil(time.Time{}); isOutage(err) {
+		// The store has just listed the key, but the last check still dates from the outage, during which
+		// another cluster may have taken over.
+		if err := k.owner.Check(ctx); isOutage(err) {
+			return k.store.wrapError(err)
+		}
+	}
+
 	if until, notOwned := k.owner.KeptUntil(time.Time{}); until.IsZero() || notOwned == nil {
 		return nil
 	}

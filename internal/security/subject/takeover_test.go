@@ -104,6 +104,44 @@ func TestFormerOwnerUsesOnlyKeptKeys(t *testing.T) {
 	}
 }
 
+// A returningOwner has been cut off from the store, and learns the truth only from its next check.
+type returningOwner struct {
+	*fakeOwner
+	truth fakeOwner
+}
+
+func (o *returningOwner) Check(context.Context) error {
+	*o.fakeOwner = o.truth
+	return o.err
+}
+
+func TestOwnerChecksForATakeoverAfterAnOutage(t *testing.T) {
+	l, s := newMemLedger(), newSite()
+	newMember(t, l, s).write("alice", "1")
+	before := l.clone()
+	m, owner := s.takeOver(t, l, "rehearsal")
+	m.write("bob", "2")
+
+	outage := &objstore.Error{Op: "get", Temporary: true, Err: errors.New("no route to the store")}
+	for _, c := range []struct {
+		name, subject string
+		truth         fakeOwner
+		want          error
+	}{
+		{"the new owner's key", "bob", fakeOwner{site: s, takenAt: owner.takenAt, err: errNotOwner}, errNotOwner},
+		{"a kept key", "alice", fakeOwner{site: s, takenAt: owner.takenAt, err: errNotOwner}, nil},
+		{"no takeover", "bob", fakeOwner{site: s}, nil},
+		{"the record stays unreadable", "bob", fakeOwner{site: s, err: outage}, outage},
+	} {
+		former := newMember(t, before.clone(), s)
+		returning := &returningOwner{&fakeOwner{site: s, err: outage}, c.truth}
+		former.owner, former.store.checkWrite = returning, returning.fakeOwner.Check
+		if _, _, err := former.tryWrite(c.subject, "3"); !errors.Is(err, c.want) {
+			t.Errorf("%s: got %v, want %v", c.name, err, c.want)
+		}
+	}
+}
+
 func TestErasureKeepsOnlyOlderKeysUntilTheWaitEnds(t *testing.T) {
 	for name, end := range map[string]func(*fakeOwner){
 		"the wait ends":    func(o *fakeOwner) { o.takenAt = time.Time{} },
