@@ -105,7 +105,13 @@ func TestWitnessesFailClosed(t *testing.T) {
 		if got := n.get(t, nil, "/checkpoint"); !bytes.Equal(got, published) {
 			t.Errorf("node %d publishes\n%s", n.id, got)
 		}
-		if got := n.prove(t, entry{Key: "greeting", seq: r.Seq}).Ledger.Checkpoint; strings.Contains(got, "—") {
+		proofPath := fmt.Sprintf("/verify/greeting?seq=%d", r.Seq)
+		if response, body, err := n.send("GET", proofPath, ""); err != nil || response.StatusCode != http.StatusServiceUnavailable {
+			t.Errorf("node %d proves without its witness: %s, %v", n.id, body, err)
+		}
+		var unsigned verifyResponse
+		n.call(t, &unsigned, "GET", proofPath, "", "X-Scribe-Signature", "optional")
+		if got := unsigned.Ledger.Checkpoint; strings.Contains(got, "—") {
 			t.Errorf("node %d proves with\n%s", n.id, got)
 		}
 		if got := n.get(t, nil, "/v1/kv/greeting"); string(got) != "unseen" {
