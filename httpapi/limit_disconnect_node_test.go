@@ -21,11 +21,14 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/scribe-ledger/scribe/httpapi"
+	"github.com/scribe-ledger/scribe/internal/cluster/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/server/httpserver"
 	"github.com/scribe-ledger/scribe/internal/server/wiring"
 	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
+	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
@@ -294,6 +297,39 @@ func TestAbandonedReadCountsAsAborted(t *testing.T) {
 	api.ServeHTTP(metrics, nodetest.NewServerRequest(t, "http://localhost", f.root.secret, "GET /metrics/prometheus"))
 	if !regexp.MustCompile(`code="aborted",method="GET".* 1\n`).Match(metrics.Body.Bytes()) {
 		t.Errorf("no request was counted as aborted:\n%s", metrics.Body)
+	}
+}
+
+// failingReads fails every Peek and Get.
+type failingReads struct {
+	httpapi.EntryReader
+	err error
+}
+
+func (r failingReads) Get([]byte, ledger.Selector) (*ledger.Entry, error)  { return nil, r.err }
+func (r failingReads) Peek([]byte, ledger.Selector) (*ledger.Entry, error) { return nil, r.err }
+
+// The node ends a canceled wait as if it had timed out.
+func TestWaitInTheNodeIsBlamedOnlyOnAClientThatHasLeft(t *testing.T) {
+	n := startNode(t)
+	root := n.as("root", "admin", "")
+	closed, closeSendingSide := context.WithCancel(t.Context())
+	closeSendingSide()
+
+	for _, c := range []struct {
+		client context.Context
+		cause  nodeapi.Condition
+		want   string
+	}{{closed, "", closedDetail}, {t.Context(), "", "the node's reason"}, {closed, condition.Corrupt, "the node's reason"}} {
+		failure := &nodeapi.Unavailable{Reason: nodeapi.Overloaded, Detail: "the node's reason", Cause: c.cause}
+		backend := wrapReads(wiring.NewBackend(n.node), func(r httpapi.EntryReader) httpapi.EntryReader { return failingReads{r, failure} })
+
+		response := httptest.NewRecorder()
+		read := nodetest.NewServerRequest(t, "http://localhost", root.secret, "GET /v1/kv/a?consistency=stale")
+		httpapi.New(httpapi.Options{Backend: httpapi.Always(backend)}).ServeHTTP(response, read.WithContext(c.client))
+		if response.Code != 503 || !strings.Contains(response.Body.String(), c.want) {
+			t.Errorf("status %d: %s, want %q", response.Code, response.Body, c.want)
+		}
 	}
 }
 

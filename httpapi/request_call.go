@@ -18,6 +18,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/server/privacy"
 	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
 const (
@@ -315,12 +316,19 @@ func (c *call) fail(err error) {
 	c.sendProblem(p)
 }
 
+// mayBeCanceledWait reports whether the end of a request's context can have caused p. The node reports
+// that like a timeout. A condition of the node is the better explanation, because it outlasts the request.
+func mayBeCanceledWait(p *problem) bool {
+	unavailable, isFromNode := errors.AsType[*nodeapi.Unavailable](p)
+	return errors.Is(p, context.Canceled) || (isFromNode && unavailable.Cause == "")
+}
+
 // explain returns the reason why the call's lease was ended, in place of p, which is then only a
 // consequence. It returns p itself if the lease is intact, or if the request may have taken effect.
 // It also names the client as the cause of a canceled read, and completes a 412 that a weak tag has
 // caused.
 func (c *call) explain(p *problem) *problem {
-	isCanceledRead := !c.req.route.writes && p.status == http.StatusServiceUnavailable && errors.Is(p, context.Canceled)
+	isCanceledRead := !c.req.route.writes && p.status == http.StatusServiceUnavailable && mayBeCanceledWait(p)
 	if isCanceledRead && c.req.Request.Context().Err() != nil {
 		p = errClientClosed
 	}
