@@ -96,11 +96,23 @@ func TestProofsOfOtherVersionsAreRejected(t *testing.T) {
 		checking, plain := m.verifyingClient(), (&interceptor{x: x}).client(client.Options{})
 		for i, read := range drawPastReads(t, x) {
 			got, err := read(checking)
-			if want, wantErr := read(plain); !client.Refused(err) && !isSameResult(got, err, want, wantErr) && !strings.Contains(fmt.Sprint(err), "invalid response") {
+			want, wantErr := read(plain)
+			isRejected := client.Refused(err) || strings.Contains(fmt.Sprint(err), "invalid response")
+			if !isRejected && !isSameResult(got, err, want, wantErr) && !isCutShortByCursor(got, err, want) {
 				t.Fatalf("read %d: %+v, %v; want %+v, %v", i, got, err, want, wantErr)
 			}
 		}
 	})
+}
+
+// isCutShortByCursor reports whether a list has failed after only correct entries, because the server
+// rejects the cursor of a query that the interceptor has changed.
+func isCutShortByCursor(got any, err error, want any) bool {
+	if !strings.Contains(fmt.Sprint(err), "the cursor belongs to a different query") {
+		return false
+	}
+	listed, all := got.([]client.Entry), want.([]client.Entry)
+	return len(listed) == 0 || (len(listed) <= len(all) && reflect.DeepEqual(listed, all[:len(listed)]))
 }
 
 // Reading a few versions of a key that has many costs one small proof.
