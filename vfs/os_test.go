@@ -18,6 +18,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 func blocks(t *testing.T, f *os.File) int64 {
@@ -98,17 +100,23 @@ func TestPreallocateFails(t *testing.T) {
 	}
 }
 
-func TestPreallocateBeyondTheDisk(t *testing.T) {
-	space, err := NewOS().Space(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
+// A real request beyond the disk's size must not be made here: ext4 allocates every free block before
+// it fails, so other processes would find the disk full. TestFullDisk fills a file system of its own.
+func TestPreallocateOnFullDisk(t *testing.T) {
+	const content = "0123456789"
+	f := newSparse(t, int64(len(content)), 0, []byte(content))
+	allocateHalf := func(fd int, size int64) error {
+		testkit.NoError(t, fallocate(fd, size/2))
+		return unix.ENOSPC
 	}
-	f := newSparse(t, 10, 0, []byte("0123456789"))
-	if err := f.Preallocate(int64(space.Free) + 1<<40); !IsNoSpace(err) {
-		t.Errorf("Preallocate of more than the disk: %v", err)
+
+	if err := f.preallocate(1<<20, allocateHalf); !IsNoSpace(err) {
+		t.Errorf("Preallocate of more than the disk has: %v", err)
 	}
-	if err := f.Truncate(10); err != nil {
-		t.Errorf("the file is unusable after it: %v", err)
+
+	testkit.NoError(t, f.Truncate(int64(len(content))))
+	if got, err := ReadFile(NewOS(), f.Name(), 1<<20); err != nil || string(got) != content {
+		t.Errorf("afterwards, the file has %q, %v", got, err)
 	}
 }
 
