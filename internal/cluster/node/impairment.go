@@ -39,6 +39,7 @@ type impairmentMonitor struct {
 	descriptors *descriptorMonitor
 	health      *health
 	reads       *readIndexer
+	owners      *storeOwners
 
 	applyWait, flushWait, flushFailure waitTimer
 
@@ -159,9 +160,16 @@ func (m *impairmentMonitor) describeMemoryLimit() *condition.Report {
 	} else if m.disk.space.low.Load() {
 		code, cause = condition.DiskFull, "the disk is full"
 	}
+
+	remedy := fmt.Sprintf("check the disk of %s, and the node then catches up by itself", m.opts.Dir)
+	if code == condition.DiskFull && m.owners.isArchiveUndecided() {
+		// An eviction needs the ownership, the ownership needs later entries, and those need a flush.
+		remedy = fmt.Sprintf("it cannot evict any until a leader has applied enough of the log to resume its "+
+			"ownership of the archive; free some space in %s, or restart it with more memory", m.opts.Dir)
+	}
 	return &condition.Report{Code: code, Message: fmt.Sprintf(
-		"this node has stopped applying its log at its memory limit, because segments cannot be written: %s; "+
-			"check the disk of %s, and the node then catches up by itself", cause, m.opts.Dir)}
+		"this node has stopped applying its log at its memory limit, because segments cannot be written: %s; %s",
+		cause, remedy)}
 }
 
 // warning describes a wait of the apply loop or the flusher, or returns the zero Report. Failures and

@@ -266,3 +266,44 @@ func TestFullDiskRecoversAtTheMemoryLimit(t *testing.T) {
 		})
 	}
 }
+
+// The owner record names a root that no member reaches with less memory. The members then cannot
+// tell themselves from a copy with fewer entries, whose objects the owner would delete.
+func TestRestartWithLessMemoryOnFullDisksNamesTheRemedy(t *testing.T) {
+	const limit, remedy = 2 * nodetest.LargeValueBytes, "or restart it with more memory"
+	for name, repair := range map[string]func(*nodetest.Cluster, *nodetest.Machine){
+		"space":  func(_ *nodetest.Cluster, m *nodetest.Machine) { m.FS.SetLimit(0) },
+		"memory": func(c *nodetest.Cluster, m *nodetest.Machine) { restartWithLimit(c, m, 10*limit) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := nodetest.NewWatermarkCluster(t, -1, func(o *tier.Options) { o.Interval = 2 * time.Second }, 0)
+			m := c.Machines[0]
+			m.Options.DiskReserveBytes = limit
+			m.Options.KeepLogBytes = -1 // Otherwise removing old log files frees enough.
+			restartWithLimit(c.Cluster, m, 10*limit)
+			c.WriteLarge(6 * limit)
+
+			m.Suspended["flush"], m.Suspended["tier"] = true, true
+			c.WriteLarge(3 * limit)
+			c.Tick(60) // The owner record is renewed.
+			restartWithLimit(c.Cluster, m, limit)
+			c.Tick(20)
+			m.FS.SetLimit(m.FS.Used() + nodetest.LargeValueBytes) // enough for an eviction, but not for a flush
+			c.Resume(m.ID)
+			c.Tick(20)
+			if s := m.Node.Status(); s.Ready || strings.Contains(s.Warning, remedy) {
+				t.Fatalf("during the ordinary wait for a lease, ready is %v: %q", s.Ready, s.Warning)
+			}
+
+			c.Tick(300)
+			if s := m.Node.Status(); s.Ready || s.WarningCode != condition.DiskFull || !strings.Contains(s.Warning, remedy) {
+				t.Errorf("ready is %v, and the warning is %s: %q", s.Ready, s.WarningCode, s.Warning)
+			}
+
+			repair(c.Cluster, m)
+			c.Until("the member is ready", func() bool { return m.Node.Status().Ready })
+			c.Until("the disk has space", func() bool { return !m.Node.Driver().IsDiskLow() })
+			c.CheckAll()
+		})
+	}
+}

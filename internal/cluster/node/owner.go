@@ -167,6 +167,16 @@ func (s *storeOwners) status() (out []nodeapi.StoreOwner) {
 	return out
 }
 
+// isArchiveUndecided reports whether this member has waited longer than any restart takes to learn
+// whether its cluster owns the archive.
+func (s *storeOwners) isArchiveUndecided() bool {
+	if s.archive == nil {
+		return false
+	}
+	wait, ok := errors.AsType[*ownership.Error](s.archive.State().Err)
+	return ok && wait.IsWaiting && wait.IsProblem()
+}
+
 // failures reports each store whose record cannot be read or renewed.
 func (s *storeOwners) failures() (out []condition.Report) {
 	for _, k := range s.all {

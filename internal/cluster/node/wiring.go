@@ -137,6 +137,7 @@ func (n *Node) createComponents() {
 	n.impairment = &impairmentMonitor{
 		opts: &n.opts, ledger: n.ledger, status: &n.status, applied: &n.applied, steps: &n.steps,
 		syncs: &n.syncs, disk: n.disk, descriptors: n.descriptors, health: n.health, reads: n.reads,
+		owners: n.owners,
 	}
 	n.reporter = &statusReporter{
 		opts: &n.opts, log: n.log, ledger: n.ledger, status: &n.status, applied: &n.applied,
