@@ -40,6 +40,8 @@ type leaseTerm struct {
 	responding atomic.Bool             // the status has been sent
 	hasWaited  atomic.Bool             // see requestInfo.beginWait
 
+	outlastsClose atomic.Bool // see requestInfo.outlastClose
+
 	// Guarded by lease.mu.
 	ctx      context.Context // nil until a handler needs it
 	cancel   context.CancelCauseFunc
@@ -69,6 +71,28 @@ func (l *lease) context(parent context.Context) context.Context {
 		}
 	}
 	return l.ctx
+}
+
+// outlastClose makes the following calls of context independent of the client.
+func (l *lease) outlastClose() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.outlastsClose.Store(true)
+	if l.ctx == nil {
+		return
+	}
+
+	// The end of the lease must also reach the users of the former context.
+	cancelFormer := l.cancel
+	ctx, cancel := context.WithCancelCause(context.WithoutCancel(l.ctx))
+	l.ctx = ctx
+	l.cancel = func(cause error) {
+		cancelFormer(cause)
+		cancel(cause)
+	}
+	if err := l.err(); err != nil {
+		l.cancel(err)
+	}
 }
 
 // release withdraws the request from the monitor, and waits for a check that is in progress.

@@ -64,6 +64,8 @@ func (h adminHandler) sendBackup(c *call) error {
 	if c.resp.startStreaming("application/x-tar") != nil {
 		return nil // the client has disconnected
 	}
+	c.req.outlastClose()
+
 	out := &backupWriter{c: c, closing: h.closing}
 	w := bufio.NewWriterSize(out, smallBytes)
 	err = snapshot.SendFor(c.req.Context(), w, func() error { return cmp.Or(w.Flush(), out.flush()) }, has)

@@ -57,7 +57,8 @@
 //     Options.BodyTimeout, and each 256 KiB of a response must be read within Options.WriteTimeout.
 //     The total duration of a stream is not limited.
 //   - A request ends within a second after its caller loses access. See leaseMonitor.
-//   - A read that waits for a store stops when its client has gone. See lease.watchClient.
+//   - A read that waits for a store stops when its client has gone. See lease.watchClient, and
+//     requestInfo.outlastClose for a response that has begun.
 //
 // # Concurrency
 //

@@ -44,7 +44,7 @@ func (h kvHandler) sendChunks(c *call, status int, value io.ReaderAt, part reque
 		}
 		if first {
 			c.resp.writeHeader(status)
-			c.usage.coldGate.beginSending()
+			c.req.outlastClose()
 		}
 		if err := c.resp.sendChunk(chunk); err != nil {
 			return nil // the client has disconnected

@@ -34,7 +34,6 @@ type coldGate struct {
 	hasRead     bool  // the request has reached the store
 	isExempt    bool  // the response has outlasted a wait, and continues without a slot
 	isSuspended bool  // see suspend
-	isSending   bool  // see beginSending
 	mustUnwind  bool  // see readReserved
 	failure     error // of a wait; a read that ignores an error must not wait a second time
 }
@@ -76,7 +75,7 @@ func (c *call) gatedSubjectKeys() (*subject.Keys, error) {
 }
 
 // Context implements quota.Gate.
-func (g *coldGate) Context() context.Context { return g.req.Request.Context() }
+func (g *coldGate) Context() context.Context { return g.req.clientContext() }
 
 // Admit implements quota.Gate.
 func (g *coldGate) Admit() error {
@@ -89,7 +88,7 @@ func (g *coldGate) Admit() error {
 
 	err := g.acquireIfBusy()
 	// This follows the wait, during which the client can leave too.
-	if g.Context().Err() != nil && !g.isSending {
+	if g.Context().Err() != nil {
 		return errClientClosed
 	}
 	return err
@@ -157,15 +156,6 @@ func (g *coldGate) suspend() (resume func()) {
 		defer g.mu.Unlock()
 		g.isSuspended = false
 	}
-}
-
-// beginSending lets a response that sends all that it reads continue after its client has closed
-// the connection. A client that has only closed its sending side can no longer be given a status,
-// and would lose the rest. If the client has gone, the next writes fail.
-func (g *coldGate) beginSending() {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.isSending = true
 }
 
 // freeSlot returns the slot, if any, to the pool. The caller must hold mu.

@@ -6,6 +6,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -364,6 +365,66 @@ func TestEveryReadRouteAnswersAHalfClosedClient(t *testing.T) {
 			}()
 			request := nodetest.NewServerRequest(t, "http://localhost", root.secret, pattern)
 			api.ServeHTTP(response, request.WithContext(closed))
+		})
+	}
+}
+
+// A closingRecorder is the response to a client that closes its side once it has the status.
+type closingRecorder struct {
+	notifyingRecorder
+	hasGone bool // the connection is reset by the first flush
+	isReset bool
+}
+
+func (r *closingRecorder) FlushError() error {
+	if r.isReset {
+		return net.ErrClosed
+	}
+	r.isReset = r.hasGone
+	return nil
+}
+
+func TestClientClosesAfterTheStatus(t *testing.T) {
+	const entries, list = 40, "GET /v1/entries"
+	root := startColdFixture(t, -1, false).root
+	api := httpapi.New(httpapi.Options{Backend: httpapi.Always(wiring.NewBackend(root.node))})
+	for i := range entries {
+		put := fmt.Sprintf("PUT /v1/kv/long/%d %s", i, strings.Repeat("v", 8<<10))
+		api.ServeHTTP(httptest.NewRecorder(), nodetest.NewServerRequest(t, "http://localhost", root.secret, put))
+	}
+
+	for name, c := range map[string]struct {
+		request                    string
+		hasGone, isHTTP2, isCutOff bool
+	}{
+		"half-closed list":          {request: list},
+		"half-closed range":         {request: "GET /v1/range"},
+		"half-closed backup":        {request: "POST /v1/admin/backup"},
+		"half-closed filtered list": {request: list + "?prefix=long/", isCutOff: true},
+		"closed list":               {request: list, hasGone: true, isCutOff: true},
+		"canceled HTTP/2 list":      {request: list, isHTTP2: true, isCutOff: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			ctx, closeSendingSide := context.WithCancel(t.Context())
+			defer closeSendingSide()
+			request := nodetest.NewServerRequest(t, "http://localhost", root.secret, c.request).WithContext(ctx)
+			request.Header.Set("Accept", "application/x-ndjson")
+			if c.isHTTP2 {
+				request.ProtoMajor = 2
+			}
+			response := &closingRecorder{notifyingRecorder: notifyingRecorder{httptest.NewRecorder(), closeSendingSide}, hasGone: c.hasGone}
+
+			defer func() {
+				fault := recover()
+				isAborted := fault == http.ErrAbortHandler
+				body := response.Body.String()
+				hasTarEnd := strings.HasSuffix(body, strings.Repeat("\x00", 1024))
+				isComplete := hasTarEnd || strings.Count(body, `"long/`) == entries
+				if response.Code != 200 || isAborted != c.isCutOff || isComplete == c.isCutOff {
+					t.Errorf("status %d, with %d bytes: %v: %.300q", response.Code, len(body), fault, body)
+				}
+			}()
+			api.ServeHTTP(response, request)
 		})
 	}
 }

@@ -21,7 +21,7 @@ func budgetExhausted() *problem {
 
 // reserveMemory reserves n more bytes of the budget until the call ends.
 func (u *usage) reserveMemory(n int) error {
-	if !u.claim.Grow(u.req.Request.Context(), int64(n)) {
+	if !u.claim.Grow(u.req.clientContext(), int64(n)) {
 		return budgetExhausted()
 	}
 	return nil

@@ -110,7 +110,9 @@ func (t *scanTurn) mustWait(valueSize int) bool {
 }
 
 // isAbandoned reports whether the client has disconnected. Each further entry can cost a read from the store.
-func (t *scanTurn) isAbandoned() bool { return t.req.Request.Context().Err() != nil }
+func (t *scanTurn) isAbandoned() bool {
+	return t.req.hasClientClosed() && !t.req.lease.outlastsClose.Load()
+}
 
 func (t *scanTurn) checkClock() (mustWait bool) {
 	t.steps = 0
@@ -130,6 +132,10 @@ func (t *scanTurn) checkClock() (mustWait bool) {
 // yield lets other scans run if the turn is over. It is for a scan that is passing over entries
 // without returning any, and fails like wait.
 func (t *scanTurn) yield() error {
+	// This applies even after outlastClose, because no write would show that the client has gone.
+	if err := t.req.Request.Context().Err(); err != nil {
+		return err
+	}
 	if t.checkClock() {
 		return t.wait()
 	}
@@ -138,7 +144,7 @@ func (t *scanTurn) yield() error {
 
 // wait waits for the next turn. It fails if the client disconnects or loses access.
 func (t *scanTurn) wait() error {
-	if err := t.req.Request.Context().Err(); err != nil {
+	if err := t.req.clientContext().Err(); err != nil {
 		return err
 	}
 	defer timeline.Begin(t.req.Request.Context(), timeline.Queue).End()

@@ -96,7 +96,8 @@ func sendList(c *call, it *filteredWalk, p page, checkEmpty func() error) error 
 	if p.size > 0 {
 		(&listFacts{size: p.size, coverage: p.coverage}).addTo(c)
 	}
-	if p.isSparse || (it.filter != nil && (!it.filter.MatchesAll() || c.auth.hasPrefixes())) {
+	isFiltered := p.isSparse || (it.filter != nil && (!it.filter.MatchesAll() || c.auth.hasPrefixes()))
+	if isFiltered {
 		c.resp.head.add("X-Scribe-Filtered", "1")
 		if !p.ndjson {
 			it.scanLimit = c.thresholds().Value("httpapi.maxScanned", maxScanned)
@@ -105,7 +106,7 @@ func sendList(c *call, it *filteredWalk, p page, checkEmpty func() error) error 
 		it.filter = nil
 	}
 	w := listWriter{c: c, walk: it, ndjson: p.ndjson, binary: p.binary, values: p.values, asJSON: p.asJSON,
-		capacity: smallBytes, buf: c.resp.out[:0]}
+		sendsAll: !isFiltered, capacity: smallBytes, buf: c.resp.out[:0]}
 	var err error
 	switch {
 	case !p.ndjson:

@@ -32,6 +32,7 @@ type listWriter struct {
 	values     bool
 	asJSON     bool // see canEmbed
 	entryFits  bool // the current entry fits in the page
+	sendsAll   bool // every entry of the walk is sent; see requestInfo.outlastClose
 	sent       bool // the headers have been sent
 	hasEntries bool
 
@@ -82,7 +83,22 @@ func (w *listWriter) addEntry(prefix, suffix string) (err error) {
 		return err
 	}
 	w.walk.releaseValue()
+	if w.sent && w.sendsAll && w.c.req.hasClientClosed() {
+		return w.probeClient()
+	}
 	return w.flushIfFull()
+}
+
+// probeClient sends the buffer at once, which fails if the client has gone. Filling the buffer first
+// could cost hundreds of reads from the store.
+func (w *listWriter) probeClient() error {
+	if err := w.flushBuffer(); err != nil {
+		return err
+	}
+	if w.c.resp.flush() != nil {
+		return errDisconnected
+	}
+	return nil
 }
 
 func (w *listWriter) addJSONEntry(prefix, suffix string) error {
@@ -118,6 +134,9 @@ func (w *listWriter) flushBuffer() error {
 		w.sent, w.entryFits = true, false
 		w.addHeaders()
 		w.c.resp.writeHeader(http.StatusOK)
+		if w.sendsAll {
+			w.c.req.outlastClose()
+		}
 	}
 	if w.walk != nil {
 		w.walk.Pause()

@@ -36,7 +36,29 @@ type requestInfo struct {
 // Context returns a context that is done when the caller loses access, or when the client disconnects
 // from a route without routeSpec.finishes. The first call allocates, so point reads and writes use
 // Request.Context.
-func (ri *requestInfo) Context() context.Context { return ri.lease.context(ri.Request.Context()) }
+func (ri *requestInfo) Context() context.Context { return ri.lease.context(ri.clientContext()) }
+
+// clientContext returns a context that is done once the request must stop for its client.
+func (ri *requestInfo) clientContext() context.Context {
+	if ri.lease.outlastsClose.Load() {
+		return context.WithoutCancel(ri.Request.Context())
+	}
+	return ri.Request.Context()
+}
+
+// hasClientClosed reports whether the client has closed its connection, or only its sending side.
+func (ri *requestInfo) hasClientClosed() bool { return ri.Request.Context().Err() != nil }
+
+// outlastClose lets a response that has sent its status continue after its client has closed the
+// connection. A client that has only closed its sending side can no longer be given a status, and
+// would lose the rest. The response must send all that it reads, because only a failed write then
+// shows that the client has gone. Contexts that were returned earlier still end with the client.
+func (ri *requestInfo) outlastClose() {
+	// HTTP/2 ends each request's body explicitly, so a canceled request has no client.
+	if ri.ProtoMajor == 1 {
+		ri.lease.outlastClose()
+	}
+}
 
 // rawQuery returns the query string as it was sent.
 func (ri *requestInfo) rawQuery() string {

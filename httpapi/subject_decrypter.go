@@ -179,7 +179,7 @@ func (d *decrypter) decrypt(e *ledger.Entry) (*protectedValue, error) {
 // open decrypts e's value. It starts a timer only if the key is not cached and must be read from
 // the key store.
 func (d *decrypter) open(e *ledger.Entry, envelope *erasure.Envelope) (subject.Plaintext, error) {
-	if key := d.reader.Held(d.req.Request.Context(), envelope.Key); key != nil {
+	if key := d.reader.Held(d.req.clientContext(), envelope.Key); key != nil {
 		return key.Decrypt(e.Key, envelope, e.Value)
 	}
 	wait, cancel := d.req.waitContext()
