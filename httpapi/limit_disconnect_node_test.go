@@ -419,7 +419,9 @@ func TestClientClosesAfterTheStatus(t *testing.T) {
 				isAborted := fault == http.ErrAbortHandler
 				body := response.Body.String()
 				hasTarEnd := strings.HasSuffix(body, strings.Repeat("\x00", 1024))
-				isComplete := hasTarEnd || strings.Count(body, `"long/`) == entries
+				// A backup has an error file in place of each segment that could not be read.
+				hasAllSegments := hasTarEnd && !strings.Contains(body, context.Canceled.Error())
+				isComplete := hasAllSegments || strings.Count(body, `"long/`) == entries
 				if response.Code != 200 || isAborted != c.isCutOff || isComplete == c.isCutOff {
 					t.Errorf("status %d, with %d bytes: %v: %.300q", response.Code, len(body), fault, body)
 				}
