@@ -152,7 +152,7 @@ func (env *environment) openKeyStore(ctx context.Context, url string, archive ob
 	}
 	var objects objstore.Store
 	if record.IsComplete() {
-		objects, err = keybackup.Opener(env.openBucket).Store(archive, record.Place)
+		objects, err = keybackup.Opener(env.openBucket).Recorded(archive, record.Place)
 	} else {
 		objects, err = objopen.Store(c.KeyStore(), objopen.Options{Patient: true, AwaitDir: true, Parallel: objopen.KeyStoreParallel})
 	}

@@ -42,6 +42,7 @@ func (env *environment) withArchive(ctx context.Context, store objstore.Store, k
 		// A response that has begun can only break off, without its cause.
 		err = cmp.Or(live.LastSwept(), err)
 	}
+	err = archive.ExplainReplaced(ctx, store, a.Published().Pointer(), err)
 	if err != nil && keys != nil {
 		// The response names no cause, and there is no node whose health would.
 		return errors.Join(err, keys.Source.Problem())

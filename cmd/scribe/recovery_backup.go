@@ -271,7 +271,7 @@ func openBackupKeys(ctx context.Context, url string, open keybackup.Opener) (*su
 		return nil, err
 	}
 	if record.Format != 0 {
-		store, err = open.Store(store, record.Place)
+		store, err = open.Recorded(store, record.Place)
 		if err != nil {
 			return nil, err
 		}

@@ -39,6 +39,7 @@ type copier struct {
 	from, to objstore.Store
 	lists    map[string]tlog.Descriptor // the segments that latest references, by their digest lists' names
 	window   Window                     // of latest
+	source   Latest                     // the publication being copied; zero if there is none
 	// isLatestLost indicates that the source has published, but no longer has its "latest" object.
 	isLatestLost bool
 
@@ -87,7 +88,7 @@ const maxCopyErrors = 100
 // store has its own object format. The target's pointer "latest" is updated only after everything
 // it references has been copied. Objects already in the target are skipped, so calling Copy again
 // resumes an interrupted copy. If the source sweeps an object of the publication being copied, Copy
-// continues with the newer publication.
+// continues with the newer publication. After a take-over of the source, it returns ErrReplaced.
 //
 // An error means that the copy cannot continue: a store is failing, the source has no archive or has
 // lost its manifest or a segment, or the target has a newer archive or another ledger's. If the source
@@ -101,6 +102,7 @@ func Copy(ctx context.Context, from, to objstore.Store, opts CopyOptions) (resul
 
 		var err error
 		result, err = c.copyPublication(ctx)
+		err = ExplainReplaced(ctx, from, c.source, err)
 		c.result.Present = max(0, c.result.Present-earlier.Objects)
 		earlier = c.result
 		return err
@@ -121,7 +123,12 @@ func (c *copier) copyPublication(ctx context.Context) (*Copied, error) {
 		latest, err = c.readNeeded(ctx)
 		return err
 	})
+	c.source = latest
 	if err != nil {
+		return nil, err
+	}
+	// During a take-over, the source has objects of two histories, and the target would keep both.
+	if err := CheckReplaced(ctx, c.from, Latest{}); err != nil {
 		return nil, err
 	}
 	if err := Claim(ctx, c.to, id); err != nil {
@@ -141,6 +148,9 @@ func (c *copier) copyPublication(ctx context.Context) (*Copied, error) {
 		}
 	}
 	if err := c.copyObjects(ctx, latest); err != nil {
+		return nil, err
+	}
+	if err := CheckReplaced(ctx, c.from, latest); err != nil {
 		return nil, err
 	}
 	for name := range c.uncopied {

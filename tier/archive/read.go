@@ -40,7 +40,7 @@ func Read(ctx context.Context, s objstore.Store) (p *Published, err error) {
 			return err
 		}
 		p, err = ReadVersion(ctx, s, latest)
-		return err
+		return ExplainReplaced(ctx, s, latest, err)
 	})
 	return p, err
 }

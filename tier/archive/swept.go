@@ -18,8 +18,8 @@ import (
 
 // A ledger keeps publishing while its archive is read, and a cluster's sweep or a backup's prune then
 // deletes the objects that newer publications have superseded. A reader can therefore miss an object
-// of an intact archive, or find a pointer that is about to move. This file alone tells that from
-// corruption.
+// of an intact archive, or find a pointer that is about to move. This file tells that from
+// corruption, and replaced.go does the same for a take-over.
 //
 // A reader that returns its first error runs under Follow. One that turns errors into findings or
 // responses reads through a LiveStore, so that it never sees a swept object as missing.
@@ -130,11 +130,11 @@ func ExplainSwept(ctx context.Context, s objstore.Store, err error) error {
 
 // Follow calls read, which must begin at the newest publication in s. It calls read again whenever that
 // fails because an object was swept meanwhile. If that keeps happening, the error wraps
-// objstore.ErrSwept.
+// objstore.ErrSwept. It does not call read again after ErrReplaced.
 func Follow(ctx context.Context, s objstore.Store, read func() error) (err error) {
 	for range maxPublications {
 		err = ExplainSwept(ctx, s, read())
-		if !errors.Is(err, objstore.ErrSwept) {
+		if !errors.Is(err, objstore.ErrSwept) || errors.Is(err, ErrReplaced) {
 			break
 		}
 	}
@@ -150,7 +150,7 @@ func FollowTile(ctx context.Context, s objstore.Store, t merkle.Tile, read func(
 	if errors.Is(err, objstore.ErrNotFound) {
 		err = cmp.Or(CheckSwept(ctx, s, name), err)
 	}
-	if !errors.Is(err, objstore.ErrSwept) {
+	if !errors.Is(err, objstore.ErrSwept) || errors.Is(err, ErrReplaced) {
 		return err
 	}
 
@@ -163,10 +163,20 @@ func FollowTile(ctx context.Context, s objstore.Store, t merkle.Tile, read func(
 type LiveStore struct {
 	objstore.Store
 	lastSwept atomic.Pointer[error]
+	read      atomic.Pointer[Latest] // nil until SetPublication
 }
 
-// NewLiveStore returns a LiveStore that reads s. The caller still owns s.
-func NewLiveStore(s objstore.Store) *LiveStore { return &LiveStore{Store: s} }
+// NewLiveStore returns a LiveStore that reads s, or s if that is one. The caller still owns s.
+func NewLiveStore(s objstore.Store) *LiveStore {
+	if live, ok := s.(*LiveStore); ok {
+		return live
+	}
+	return &LiveStore{Store: s}
+}
+
+// SetPublication names the publication being read, so that Get returns ErrReplaced for the objects that
+// a take-over has discarded with it.
+func (s *LiveStore) SetPublication(p *Published) { s.read.Store(new(p.Pointer())) }
 
 // Get implements objstore.Store.
 func (s *LiveStore) Get(ctx context.Context, name string, off, n int64) (*objstore.Reader, error) {
@@ -176,6 +186,9 @@ func (s *LiveStore) Get(ctx context.Context, name string, off, n int64) (*objsto
 	}
 
 	err = cmp.Or(checkMissing(ctx, s.Store, name), err)
+	if read := s.read.Load(); read != nil && isImmutable(name) && !objstore.IsDigestListName(name) {
+		err = ExplainReplaced(ctx, s.Store, *read, err)
+	}
 	if errors.Is(err, objstore.ErrSwept) {
 		s.lastSwept.Store(&err)
 	}
@@ -194,22 +207,57 @@ func (s *LiveStore) LastSwept() error {
 // named written. If it reports false, the pointer may have just moved, so the caller must read the
 // pointer again before it calls that stale.
 func IsPointerDue(ctx context.Context, s objstore.Store, pointer, written string) (bool, error) {
-	var modified [2]time.Time
-	for i, name := range []string{pointer, written} {
-		err := new(objstore.Retry).Do(ctx, func(ctx context.Context) error {
-			o, err := s.Head(ctx, name)
-			modified[i] = o.Modified
-			return err
-		})
-		if errors.Is(err, objstore.ErrNotFound) || isCorruption(err) {
-			return false, nil
-		}
-		if err != nil {
-			return false, storeError(s, "look for "+name, err)
-		}
+	moved, _, err := modifiedAt(ctx, s, pointer)
+	if err != nil || moved.IsZero() {
+		return false, err
+	}
+	modified, _, err := modifiedAt(ctx, s, written)
+	if err != nil {
+		return false, err
 	}
 
 	// A pointer that was written after the object, and still lags, was restored from an old copy.
-	wasWrittenLater := modified[0].After(modified[1])
-	return !wasWrittenLater && time.Since(modified[1]) < maxPointerDelay, nil
+	wasWrittenLater := moved.After(modified)
+	return !wasWrittenLater && time.Since(modified) < maxPointerDelay, nil
+}
+
+// IsFirstPublicationDue reports whether the archive's first publication is in progress, which explains
+// why a pointer is missing. If it reports false, that publication may have just completed, so the caller
+// must read the pointer again before it calls that lost.
+func IsFirstPublicationDue(ctx context.Context, s objstore.Store) (bool, error) {
+	// This pointer is written last, so an archive that has it has had both.
+	_, hasCompleted, err := modifiedAt(ctx, s, objstore.CheckpointName)
+	if err != nil || hasCompleted {
+		return false, err
+	}
+
+	// No sweep deletes a checkpoint, so the first one is as old as the first publication.
+	var page objstore.Page
+	err = new(objstore.Retry).Do(ctx, func(ctx context.Context) (err error) {
+		page, err = s.List(ctx, objstore.CheckpointPrefix, "", 1)
+		return err
+	})
+	if err != nil {
+		return false, storeError(s, "list "+objstore.CheckpointPrefix, err)
+	}
+	return len(page.Objects) > 0 && time.Since(page.Objects[0].Modified) < maxPointerDelay, nil
+}
+
+// modifiedAt returns when an object was written, and whether it exists. The time is zero if the object is
+// missing or corrupt.
+func modifiedAt(ctx context.Context, s objstore.Store, name string) (_ time.Time, exists bool, _ error) {
+	var o objstore.Object
+	err := new(objstore.Retry).Do(ctx, func(ctx context.Context) (err error) {
+		o, err = s.Head(ctx, name)
+		return err
+	})
+	switch {
+	case errors.Is(err, objstore.ErrNotFound):
+		return time.Time{}, false, nil
+	case isCorruption(err):
+		return time.Time{}, true, nil
+	case err != nil:
+		return time.Time{}, false, storeError(s, "look for "+name, err)
+	}
+	return o.Modified, true, nil
 }

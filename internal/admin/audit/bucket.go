@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/segfile"
@@ -38,7 +39,9 @@ func OpenBucket(ctx context.Context, store objstore.Store) (*Bucket, error) {
 		b.objects[g.Object.Name] = objstore.SealedObject{Name: g.Object.Name, Bytes: int64(g.Object.Bytes), SHA256: g.Object.SHA256,
 			MetaOffset: int64(g.Object.MetaOffset)}
 	}
-	b.ranges = objstore.NewRanges(archive.NewLiveStore(store), objstore.RangesOptions{})
+	live := archive.NewLiveStore(store)
+	live.SetPublication(b.published)
+	b.ranges = objstore.NewRanges(live, objstore.RangesOptions{})
 	b.tileTree = tileTree{size: b.published.Checkpoint.Size, read: b.readTile}
 	return b, nil
 }
@@ -67,7 +70,17 @@ func (a *Auditor) Archive(ctx context.Context, store objstore.Store) (r *Report,
 		if errors.Is(r.Stopped, objstore.ErrSwept) && r.NewFindings() == 0 {
 			err = r.Stopped // Known findings must not end the audit of new entries.
 		}
-		return errors.Join(err, b.Close())
+		err = errors.Join(err, b.Close())
+
+		// A take-over explains any flaw of the copy, but nothing that the ledger has signed.
+		hasFailed := err != nil || !r.Clean()
+		if hasFailed && !slices.ContainsFunc(r.Findings, Finding.isSigned) {
+			if errors.Is(archive.CheckReplaced(ctx, store, b.published.Pointer()), archive.ErrReplaced) {
+				r = nil
+				return archive.ErrReplaced
+			}
+		}
+		return err
 	})
 	if errors.Is(err, objstore.ErrSwept) && r != nil && !r.Clean() {
 		return r, nil // An error never hides findings. The report has it as Stopped.

@@ -104,7 +104,7 @@ func Stage(ctx context.Context, store objstore.Store, p *archive.Published, opts
 		r.Backup = absoluteName(store.Name())
 	}
 	if err := opts.stageFiles(ctx, store, r); err != nil {
-		return nil, err
+		return nil, archive.ExplainReplaced(ctx, store, p.Pointer(), err)
 	}
 	if !opts.LeavesSegments {
 		assignObjects(p.State, nil)

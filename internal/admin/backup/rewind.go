@@ -19,6 +19,7 @@ func (t *backupRun) checkRewind(ctx context.Context, p archive.Publication) erro
 	if !errors.As(err, new(*archive.ConflictError)) {
 		return err
 	}
+	t.mustRewind = true
 	if hasObjectLock(ctx, t.store) {
 		return cannotRewindError(t.store, errors.New("it has Object Lock"))
 	}

@@ -77,8 +77,10 @@ type backupRun struct {
 	objects   map[string]manifest.Object
 	parts     map[string]bool // true for the window parts in the store, by name
 	lostTiles []merkle.Tile   // of before
-	keys      keyBackup
-	result    Result
+	// mustRewind indicates that a take-over has to discard the previous publication.
+	mustRewind bool
+	keys       keyBackup
+	result     Result
 }
 
 // Take updates the backup in store to include every write acknowledged before the call. After an
@@ -255,6 +257,11 @@ func (t *backupRun) takeSnapshot(ctx context.Context) error {
 			return err
 		}
 	}
+	if t.mustRewind {
+		if err := t.retry.Do(ctx, func(ctx context.Context) error { return archive.BeginRewind(ctx, t.store) }); err != nil {
+			return err
+		}
+	}
 	if err := archive.ReplaceTiles(ctx, t.store, p, t.lostTiles); err != nil {
 		return err
 	}
@@ -274,6 +281,11 @@ func (t *backupRun) takeSnapshot(ctx context.Context) error {
 		return &HistoryError{err}
 	} else if err != nil {
 		return err
+	}
+	if t.TakeOver {
+		if err := t.retry.Do(ctx, func(ctx context.Context) error { return archive.EndRewind(ctx, t.store) }); err != nil {
+			return err
+		}
 	}
 	return t.retry.Do(ctx, func(ctx context.Context) (err error) {
 		t.result.Published, err = readPublished(ctx, t.store)

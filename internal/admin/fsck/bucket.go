@@ -62,6 +62,7 @@ type bucketChecker struct {
 	identity archive.Identity
 	hasID    bool
 	latest   archive.Latest // zero if missing or unreadable
+	initial  archive.Latest // latest before the listing; zero if missing or unreadable
 	streams  *tileReader
 	walk     *tileWalk
 	swept    map[string]error // by the objects whose findings were dropped; guarded by mu while tiles are read
@@ -86,10 +87,13 @@ type listing struct {
 }
 
 // CheckBucket reads and checks the whole archive in a bucket. It returns an error only if the check
-// could not start or ctx is done; all other problems are in the report.
+// could not start, was overtaken or ctx is done; all other problems are in the report.
 func CheckBucket(ctx context.Context, opts BucketOptions) (*Report, error) {
 	b := newBucketChecker(ctx, opts)
 	defer b.streams.wait()
+	if err := b.begin(); err != nil {
+		return nil, err
+	}
 	if err := b.listObjects(""); err != nil {
 		return nil, fmt.Errorf("fsck: list %s: %w", opts.Store.Name(), err)
 	}
@@ -124,6 +128,9 @@ func (b *bucketChecker) runSteps(steps ...func() error) (*Report, error) {
 		if err := b.ctx.Err(); err != nil {
 			return nil, err
 		}
+	}
+	if err := b.checkReplaced(); err != nil {
+		return nil, err
 	}
 	r := b.report
 	r.Checked.Bytes = b.done

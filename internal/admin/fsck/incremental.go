@@ -93,6 +93,9 @@ func CheckIncrementally(ctx context.Context, opts BucketOptions, last *State) (*
 	c.shares = new(shareHasher)
 	c.coverage = Coverage{SinceSize: c.last.Size, Share: c.rotation.share + 1, Shares: shareCount}
 	c.report.Incremental = &c.coverage
+	if err := c.begin(); err != nil {
+		return nil, nil, err
+	}
 	if err := c.listWithoutTiles(); err != nil {
 		return nil, nil, fmt.Errorf("fsck: list %s: %w", name, err)
 	}

@@ -57,10 +57,18 @@ func (b *bucketChecker) reportReadError(kind, name, lost, do string, err error) 
 // checkPointers reads the pointer to the newest publication.
 func (b *bucketChecker) checkPointers() error {
 	const lost = "which manifest is the newest"
-	err := b.retry.Do(b.ctx, func(ctx context.Context) (err error) {
+	read := func(ctx context.Context) (err error) {
 		b.latest, err = archive.ReadLatest(ctx, b.store)
 		return err
-	})
+	}
+	err := b.retry.Do(b.ctx, read)
+	if errors.Is(err, archive.ErrNothingPublished) && len(b.seen.manifests) > 0 {
+		if b.excuseAbsence(objstore.LatestName) {
+			return nil
+		}
+		err = b.retry.Do(b.ctx, read) // The first publication may have completed since the first read.
+	}
+
 	switch {
 	case errors.Is(err, archive.ErrNothingPublished) && len(b.seen.manifests) == 0:
 		b.addNotice(KindNote, objstore.LatestName, "", "nothing has been published yet")
@@ -307,6 +315,10 @@ func (b *bucketChecker) checkpointSizes() []uint64 {
 func (b *bucketChecker) checkNewest(own []byte) {
 	const name = objstore.CheckpointName
 	size := b.state.TreeSize
+	if _, err := b.sizeOf(name); errors.Is(err, objstore.ErrNotFound) && b.excuseAbsence(name) {
+		return
+	}
+
 	note, c, ok := b.readCheckpoint(name)
 	isLagging := ok && c.Size < size
 	isLagExcused := isLagging && b.excuseLag(name, objstore.LatestName)

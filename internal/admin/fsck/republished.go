@@ -11,7 +11,55 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// This file keeps the publications and the sweep of a running ledger from looking like damage.
+// This file keeps the publications and the sweep of a running ledger, and a take-over, from looking like
+// damage.
+
+// begin notes the publication that precedes the listing. It returns archive.ErrReplaced during a take-over.
+func (b *bucketChecker) begin() error {
+	// checkPointers reports a pointer that cannot be read.
+	_ = b.retry.Do(b.ctx, func(ctx context.Context) error {
+		latest, err := archive.ReadLatest(ctx, b.store)
+		if err == nil {
+			b.initial = latest
+		}
+		return err
+	})
+	if errors.Is(archive.CheckReplaced(b.ctx, b.store, archive.Latest{}), archive.ErrReplaced) {
+		return archive.ErrReplaced
+	}
+	return nil
+}
+
+// checkReplaced returns archive.ErrReplaced if the check has findings, and a take-over has overlapped with it.
+func (b *bucketChecker) checkReplaced() error {
+	if b.report.Damaged+b.report.Unread == 0 {
+		return nil
+	}
+	for _, read := range slices.Compact([]archive.Latest{b.initial, b.latest}) {
+		if errors.Is(archive.CheckReplaced(b.ctx, b.store, read), archive.ErrReplaced) {
+			return archive.ErrReplaced
+		}
+	}
+	return nil
+}
+
+// excuseAbsence reports whether a pointer may be missing without being lost. If so, it adds the reason to
+// the report.
+func (b *bucketChecker) excuseAbsence(pointer string) bool {
+	if len(b.seen.checkpoints) > 1 {
+		return false // Each publication writes one, so this is not the first.
+	}
+
+	isDue, err := archive.IsFirstPublicationDue(b.ctx, b.store)
+	if err != nil {
+		b.addUnreadable(pointer, err)
+		return true
+	}
+	if isDue {
+		b.addNotice(KindNote, pointer, "", "the first publication is in progress, and has yet to write this pointer")
+	}
+	return isDue
+}
 
 // reviseSwept returns the finding to report in place of f, and false if f is about an object that was swept
 // during the check. It is safe for concurrent use.

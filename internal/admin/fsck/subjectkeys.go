@@ -10,6 +10,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/internal/storage/keybackup"
 	"github.com/scribe-ledger/scribe/sstable"
+	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -63,12 +64,18 @@ func (b *bucketChecker) checkSubjectKeys() error {
 	if b.keyUses == nil {
 		return nil
 	}
-	const name = keybackup.RecordName
 	state, err := erasure.DecodeState(b.state.Setting(erasure.Setting))
 	if err != nil {
 		b.addCorruption(KindManifest, b.places.manifest, 0, "", remedyArchiveManifest, "%v", err)
 		return nil
 	}
+	needed := b.keyUses.needed(state)
+	return archive.Follow(b.ctx, b.store, func() error { return b.checkKeyPlace(needed) })
+}
+
+// checkKeyPlace finds the place of the keys and checks it. It returns an error only if they move meanwhile.
+func (b *bucketChecker) checkKeyPlace(needed []erasure.KeyID) (err error) {
+	const name = keybackup.RecordName
 	record := keybackup.Record{Place: b.keys.Place, Declined: b.keys.Place == keybackup.None}
 	if b.keys.Place == "" {
 		record, err = keybackup.ReadRecord(b.ctx, b.store)
@@ -78,7 +85,11 @@ func (b *bucketChecker) checkSubjectKeys() error {
 	case record.Declined:
 		b.addNotice(KindSubjectKeys, name, "", "the subject keys were declined, so this backup alone restores no value that has a subject")
 	default:
-		if err := b.checkKeyCopy(record.Place, b.keyUses.needed(state)); err != nil {
+		err := b.checkKeyCopy(record.Place, slices.Clone(needed))
+		if errors.Is(err, objstore.ErrSwept) {
+			return err
+		}
+		if err != nil {
 			b.addUnreadable(keybackup.Prefix, err)
 		}
 	}
@@ -87,7 +98,7 @@ func (b *bucketChecker) checkSubjectKeys() error {
 
 // checkKeyCopy reads every key in a place, and reports the needed ones that are missing or corrupt.
 func (b *bucketChecker) checkKeyCopy(place string, needed []erasure.KeyID) error {
-	store, err := b.keys.Open.Store(b.store, place)
+	store, err := b.keys.Store(b.store, place)
 	if err != nil {
 		return err
 	}

@@ -37,7 +37,7 @@ type ArchiveJSON struct {
 // bucket is an archive opened for reading. Its segments are read by range.
 type bucket struct {
 	*archive.Published
-	store  objstore.Store
+	store  *archive.LiveStore
 	ranges *objstore.Ranges
 }
 
@@ -45,17 +45,19 @@ type bucket struct {
 // corruptions found.
 func Archive(ctx context.Context, store objstore.Store, names []string, o Options) (damages int, err error) {
 	in := newInspection(o)
-	ranges := objstore.NewRanges(archive.NewLiveStore(store), objstore.RangesOptions{})
+	live := archive.NewLiveStore(store)
+	ranges := objstore.NewRanges(live, objstore.RangesOptions{})
 	stop := context.AfterFunc(ctx, func() { ranges.Close() }) // cancels reads in flight
-	err = in.showPublished(ctx, &bucket{store: store, ranges: ranges}, names)
+	err = in.showPublished(ctx, &bucket{store: live, ranges: ranges}, names)
 	stop()
 	return in.corruptions, cmp.Or(ctx.Err(), errors.Join(err, ranges.Close()), in.out.Err)
 }
 
 func (in *inspection) showPublished(ctx context.Context, b *bucket, names []string) (err error) {
-	if b.Published, err = archive.Read(ctx, b.store); err != nil {
+	if b.Published, err = archive.Read(ctx, b.store.Store); err != nil {
 		return in.reportIfCorrupt(err)
 	}
+	b.store.SetPublication(b.Published)
 	segments := make([]*manifest.Segment, len(names))
 	for i, name := range names {
 		segments[i] = b.findSegment(name)

@@ -88,9 +88,12 @@ func Stage(ctx context.Context, backup objstore.Store, p *archive.Published, fro
 	record.Declined = record.Declined || (isArchive && from.Place == "")
 	mayLack := record.IncompleteAt >= p.State.TreeSize
 	var keys *subject.Copy
-	store, err := from.Open.Store(backup, record.Place)
+	store, err := from.Store(backup, record.Place)
 	if err == nil {
 		keys, err = subject.OpenCopy(ctx, store)
+	}
+	if errors.Is(err, errMoved) { // The keys are elsewhere, so the restore must not go without them.
+		return s, errMoved
 	}
 	isFromSurvivor := from.Survivor != nil && from.Place == "" && (err != nil || !keys.HasKeyring() || record.Declined)
 	if isFromSurvivor {
@@ -135,6 +138,8 @@ func writeStaged(ctx context.Context, keys *subject.Copy, fsys vfs.FS, dir strin
 		switch {
 		case subject.IsLost(err) && !o.IsKeyring():
 			s.Lost++
+		case errors.Is(err, errMoved):
+			return s, errMoved
 		case err != nil:
 			return s, fmt.Errorf("%w: %w", ErrUnavailable, err)
 		default:

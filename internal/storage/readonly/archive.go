@@ -62,7 +62,7 @@ type Archive struct {
 
 // An archiveState is the state that an Archive shares with the results of its WithGate.
 type archiveState struct {
-	store    objstore.Store
+	store    *archive.LiveStore
 	opts     Options
 	ranges   *objstore.Ranges
 	metrics  *metrics
@@ -106,10 +106,10 @@ func Open(ctx context.Context, store objstore.Store, opts Options) (*Archive, er
 	}
 	opts.Logger = cmp.Or(opts.Logger, slog.New(slog.DiscardHandler))
 	opts.ReadTimeout = cmp.Or(opts.ReadTimeout, 10*time.Second)
-	store = archive.NewLiveStore(store)
-	a := &Archive{archiveState: &archiveState{store: store, opts: opts, ranges: opts.Ranges}}
+	live := archive.NewLiveStore(store)
+	a := &Archive{archiveState: &archiveState{store: live, opts: opts, ranges: opts.Ranges}}
 	if a.ranges == nil {
-		a.ranges = objstore.NewRanges(store, objstore.RangesOptions{Deadline: opts.ReadTimeout, Registerer: opts.Registerer})
+		a.ranges = objstore.NewRanges(live, objstore.RangesOptions{Deadline: opts.ReadTimeout, Registerer: opts.Registerer})
 	}
 	a.ctx, a.cancel = context.WithCancel(context.Background())
 	if _, err := a.loadLatest(ctx); err != nil {
@@ -218,9 +218,13 @@ func (a *Archive) tryLoadLatest(ctx context.Context) (bool, error) {
 		return false, nil
 	}
 	e, err := a.openPublication(ctx, latest, before)
-	if err != nil {
+	if errors.Is(err, ErrContradiction) {
 		return false, err
 	}
+	if err != nil {
+		return false, archive.ExplainReplaced(ctx, a.store, latest, err)
+	}
+	a.store.SetPublication(e.Published)
 	a.latest = latest
 	a.current.Store(e)
 	if before == nil {
