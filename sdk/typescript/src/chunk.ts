@@ -55,6 +55,8 @@ export class Chunk {
   era?: number;
   /** When the request in flight began. It stays set if the host abandons the request. */
   sendingSince?: Instant;
+  /** False while all operations come from the writer's own requests, and so must cause none. */
+  needsRequest = false;
   /** The prefix of the idempotency keys of the operations. */
   private readonly name = randomKey();
   /**

@@ -1,6 +1,7 @@
 import { type CallOptions, Mutex, sleep } from "./base/async.js";
 import { type Data, toBytes, toText } from "./base/bytes.js";
 import { Closable } from "./base/closable.js";
+import { isHolding } from "./base/holder.js";
 import { toKey } from "./base/keyrange.js";
 import { serializable } from "./base/serialize.js";
 import { Chunk, ChunkSender, type Outcome } from "./chunk.js";
@@ -51,6 +52,9 @@ type WriterPutOptions = Omit<Condition, "ifUnchangedSince"> & SubjectOption;
  * threw, its operation is applied only once. If an operation that may have been applied gets a
  * rejection that is not `final`, or the ledger may have forgotten its first attempt, it leaves the
  * queue. A call then throws an OutcomeUnknownError with it in `dropped`, even with `onResult`.
+ *
+ * An operation that the writer's own request adds, such as a log line of `fetch`, causes no
+ * request. It is sent with the next other operation.
  */
 export class Writer extends Closable {
   readonly #chunks: Chunk[] = [];
@@ -138,6 +142,10 @@ export class Writer extends Closable {
   }
 
   async #flush(signal?: AbortSignal): Promise<void> {
+    checkArgument(
+      !isHolding(this.#mutex),
+      "a writer cannot be flushed from within its own request",
+    );
     this.#latest = this.#repeatable = undefined;
     await this.#drain(0, signal, (error) => {
       // The caller now decides whether the remaining operations are sent again.
@@ -149,10 +157,18 @@ export class Writer extends Closable {
 
   /** Queues an operation, and reports whether `#sendClosed` has something to send or to throw. */
   #add(op: Operation): boolean {
-    checkArgument(!this.#isClosed, "the writer is closed");
+    // An error would fail the request of `close`.
+    const isFromRequest = isHolding(this.#mutex);
+    checkArgument(!this.#isClosed || isFromRequest, "the writer is closed");
     const isSmall =
       op.value.length <= MAX_VALUE_BYTES / 3 || toBytes(op.value).length <= MAX_VALUE_BYTES;
     checkArgument(isSmall, "a writer accepts values of up to 47 MiB; use putStream");
+    if (isFromRequest) {
+      // The timer leaves the last chunk alone while that has the operation of a call that threw.
+      if (!this.#isClosed && !this.#repeatable) this.#append(op, false);
+      return false;
+    }
+
     const repeatable = this.#repeatable;
     this.#latest = op;
     this.#repeatable = undefined;
@@ -161,11 +177,30 @@ export class Writer extends Closable {
       return true;
     }
     const hasError = !!(this.#rejection ?? this.#failure);
-    let chunk = this.#chunks.at(-1);
-    if (hasError || !chunk?.canAdd(op)) this.#chunks.push((chunk = new Chunk()));
-    chunk.add(op, !!this.#sender.prover);
+    const isOnlyChunkInFlight = this.#chunks.length === 1 && !!this.#chunks[0].sendingSince;
+    const chunk = this.#append(op, hasError);
+    chunk.needsRequest = true;
     this.#scheduleFlush();
-    return hasError || (chunk.items.length === 1 && this.#chunks.length > 1);
+
+    const hasClosedChunk = chunk.items.length === 1 && this.#chunks.length > 1;
+    if (hasError || !hasClosedChunk) return hasError;
+    // A request may need the caller's mutex. In a browser, the caller may even be that request.
+    return !isHolding() && !isOnlyChunkInFlight;
+  }
+
+  /** Adds an operation to the last chunk or to a new one, and returns that chunk. */
+  #append(op: Operation, needsOwnChunk: boolean): Chunk {
+    let chunk = this.#chunks.at(-1);
+    if (needsOwnChunk || !chunk?.canAdd(op)) {
+      chunk = new Chunk();
+      this.#chunks.push(chunk);
+    }
+    chunk.add(op, !!this.#sender.prover);
+    return chunk;
+  }
+
+  get #needsRequest(): boolean {
+    return this.#chunks.some((chunk) => chunk.needsRequest);
   }
 
   #scheduleFlush(): void {
@@ -213,7 +248,11 @@ export class Writer extends Closable {
       this.startFlush(1);
       await this.#mutex.waitForTasks();
     }
-    if (op === this.#latest && (this.#rejection ?? this.#failure)) this.#repeatable = op;
+    if (op === this.#latest && (this.#rejection ?? this.#failure)) {
+      this.#repeatable = op;
+      // The operations of the failed request's own functions must not follow its chunk.
+      while (this.#chunks.at(-1)?.needsRequest === false) this.#chunks.pop();
+    }
     this.#throwUnreported();
     this.startFlush(1);
     await sleep(0); // A loop of calls would otherwise keep the request from leaving.
@@ -222,7 +261,7 @@ export class Writer extends Closable {
   #throwUnreported(): void {
     const unreported = this.#rejection ?? this.#failure;
     this.#rejection = this.#failure = undefined;
-    if (this.#chunks.length === 0) this.#stopFlushing();
+    if (!this.#needsRequest) this.#stopFlushing();
     if (!unreported) return;
 
     const dropped = this.#dropped.splice(0);
@@ -240,7 +279,11 @@ export class Writer extends Closable {
     if (keep === 0) this.#fullDrain = drain;
     const send = async () => {
       try {
-        while (this.#chunks.length > keep) await this.#sendFirstChunk(signal);
+        // Chunks that are added meanwhile could keep the drain from ever ending.
+        const due = this.#chunks.slice(0, this.#chunks.length - keep);
+        const last = due.findLast((chunk) => chunk.needsRequest);
+        while (last && this.#chunks.includes(last)) await this.#sendFirstChunk(signal);
+        if (keep === 0 && this.#needsRequest) this.#scheduleFlush();
       } catch (error) {
         onError(error);
       } finally {
@@ -251,7 +294,7 @@ export class Writer extends Closable {
       await this.#mutex.run(send);
     } finally {
       for (const [op, outcome] of this.#outcomes.splice(0)) this.#report(op, outcome);
-      if (this.#chunks.length === 0) this.#stopFlushing();
+      if (!this.#needsRequest) this.#stopFlushing();
       // A failed flush has stopped the tracking, but the end of the program must still report this.
       if (this.#rejection) trackWriter(this, this.#sender.transport);
     }

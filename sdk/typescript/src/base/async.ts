@@ -1,3 +1,4 @@
+import { runHolding } from "./holder.js";
 import { acquireLease } from "./lease.js";
 import type { Notifier } from "./notifier.js";
 
@@ -76,7 +77,7 @@ export class Mutex {
       try {
         await abortable(woken, signal);
         const hasExpired = !this.queue.has(wake);
-        if (!hasExpired) return await task();
+        if (!hasExpired) return await runHolding(this, task);
       } finally {
         endLease();
       }
