@@ -4,6 +4,7 @@ import asyncio
 import gc
 import logging
 import re
+import signal
 import socket
 import subprocess
 import sys
@@ -297,6 +298,134 @@ def test_writer_warns_without_its_lock(proxy: Proxy, prefix: str, cause: str) ->
         writer = client.writer(flush_interval=0.01)
         writer.put(prefix, "")
         assert has_flushed.wait(PATIENCE)
+
+
+def instrument(monkeypatch: pytest.MonkeyPatch, hook: Callable[[], object]) -> None:
+    """Call a function before each blocking request, as the instrumentation of httpx does."""
+    send = httpx.HTTPTransport.handle_request
+
+    def send_with_hook(transport: httpx.HTTPTransport, request: httpx.Request) -> httpx.Response:
+        if request.method == "POST":
+            hook()
+        return send(transport, request)
+
+    monkeypatch.setattr(httpx.HTTPTransport, "handle_request", send_with_hook)
+
+
+def create_handler(kind: str, client: Client, prefix: str) -> logging.Handler:
+    if kind == "shipped":
+        return LogHandler(client, prefix)
+
+    def put(record: logging.LogRecord) -> None:
+        writer.put(f"{prefix}{record.created:f}", json={"message": record.getMessage()})
+
+    writer = client.writer(flush_interval=0.01)
+    return CallingHandler(put)
+
+
+@pytest.mark.parametrize("kind", ["shipped", "own"])
+def test_request_that_logs_neither_waits_for_its_handler_nor_feeds_it(
+    node: Node, prefix: str, monkeypatch: pytest.MonkeyPatch, kind: str
+) -> None:
+    has_logged = threading.Event()
+
+    def log() -> None:
+        SHOP.info("request")
+        has_logged.set()
+
+    instrument(monkeypatch, log)
+    seen: list[str] = []
+    other = CallingHandler(lambda record: seen.append(record.getMessage()))
+    with Client(node.url) as client:
+        handler = create_handler(kind, client, prefix)
+        with installed(handler), installed(other):
+            assert handler.lock
+            with handler.lock:  # A thread that waits for a full writer holds it too.
+                SHOP.info("order")
+                assert has_logged.wait(PATIENCE)
+
+    assert read_messages(node, prefix) == ["order"]
+    assert sorted(seen) == ["order", "request"]
+
+
+@pytest.mark.parametrize("kind", ["shipped", "own"])
+def test_signal_handler_can_log_during_a_request(
+    node: Node, prefix: str, monkeypatch: pytest.MonkeyPatch, kind: str
+) -> None:
+    def interrupt_once() -> None:
+        if signals:
+            signal.raise_signal(signals.pop())
+
+    signals = [signal.SIGTERM]
+    instrument(monkeypatch, interrupt_once)
+    monkeypatch.setattr(_log_handler, "_FLUSH_INTERVAL", 3600)
+    previous = signal.signal(signal.SIGTERM, lambda *_: SHOP.info("signal"))
+    try:
+        with Client(node.url) as client:
+            writer = client.writer(flush_interval=None)
+            own = CallingHandler(
+                lambda record: writer.put(prefix + record.msg, json={"message": record.msg})
+            )
+            handler = own if kind == "own" else LogHandler(client, prefix)
+            with installed(handler):
+                SHOP.info("order")
+                writer.flush()
+                handler.flush()
+    finally:
+        signal.signal(signal.SIGTERM, previous)
+    assert read_messages(node, prefix) == ["order", "signal"]
+
+
+def test_first_record_gives_up_on_a_request_that_waits_for_its_handler(
+    node: Node, prefix: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    has_begun, may_end = threading.Event(), threading.Event()
+
+    def hang() -> None:
+        has_begun.set()
+        assert may_end.wait(PATIENCE)
+
+    instrument(monkeypatch, hang)
+    monkeypatch.setattr("scribe_ledger._writer._FIRST_RECORD_SECONDS", 0.01)
+    with Client(node.url) as client:
+        writer = client.writer(flush_interval=0.01)
+        writer.put(prefix, "")
+        assert has_begun.wait(PATIENCE)
+        handler = CallingHandler(lambda _: writer.put(prefix, ""))
+        with installed(handler), pytest.raises(scribe.DeadlineExceededError):
+            SHOP.info("order")
+        may_end.set()
+
+
+def test_asynchronous_request_can_use_its_writer(
+    node: Node, prefix: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    send = httpx.AsyncHTTPTransport.handle_async_request
+    tasks: list[asyncio.Task[None]] = []
+
+    async def send_with_hook(
+        transport: httpx.AsyncHTTPTransport, request: httpx.Request
+    ) -> httpx.Response:
+        await writer.put(f"{prefix}1", json={"message": "awaited"})
+        tasks.append(asyncio.create_task(writer.put(f"{prefix}2", json={"message": "task"})))
+        with pytest.raises(RuntimeError, match="already flushing"):
+            await writer.flush()
+        return await send(transport, request)
+
+    async def write() -> None:
+        async with asyncio.timeout(PATIENCE):
+            await writer.put(f"{prefix}0", json={"message": "order"})
+            with monkeypatch.context() as patch:
+                patch.setattr(httpx.AsyncHTTPTransport, "handle_async_request", send_with_hook)
+                await writer.flush()
+            await asyncio.gather(*tasks)
+            assert writer._timer is None
+            await client.aclose()
+
+    client = AsyncClient(node.url)
+    writer = client.writer(flush_interval=3600)
+    asyncio.run(write())
+    assert read_messages(node, prefix) == ["order", "awaited", "task"]
 
 
 @pytest.mark.parametrize("interval", [None, 3600])

@@ -5,9 +5,10 @@ lock of the package could therefore deadlock, and one that a request causes woul
 request, forever.
 """
 
+import inspect
 import logging
 import sys
-from collections.abc import Callable, Generator
+from collections.abc import Callable, Generator, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from types import FrameType
@@ -50,12 +51,30 @@ def deferring_warnings(report: Callable[[str], None] = warn) -> Generator[None]:
             report(text)
 
 
-def is_in_log_handler() -> bool:
-    """Report whether a logging handler is among the callers."""
-    frame: FrameType | None = sys._getframe()
-    while frame and frame.f_code is not logging.Handler.handle.__code__:
+def list_calling_handlers() -> list[logging.Handler]:
+    """Return the logging handlers that are among the callers."""
+    handle = logging.Handler.handle.__code__
+    return [frame.f_locals["self"] for frame in _walk_stack() if frame.f_code is handle]
+
+
+def is_in_signal_handler() -> bool:
+    """Report whether a caller was passed the frame that it interrupts, as a signal handler is."""
+    for frame in _walk_stack():
+        names, rest, _, values = inspect.getargvalues(frame)
+        arguments = [values.get(name) for name in names]
+        others = values.get(rest) if rest else None
+        if isinstance(others, tuple):
+            arguments += others
+        if frame.f_back and any(argument is frame.f_back for argument in arguments):
+            return True
+    return False
+
+
+def _walk_stack() -> Iterator[FrameType]:
+    frame: FrameType | None = sys._getframe(1)
+    while frame:
+        yield frame
         frame = frame.f_back
-    return frame is not None
 
 
 class MutedHttpLogs:

@@ -13,7 +13,7 @@ from ._io import run
 from ._log import LOGGER_NAME
 from ._operations import Operation, Put
 from ._write_buffer import Result, WriteBuffer
-from ._writer import AsyncWriter, is_exiting
+from ._writer import AsyncWriter, is_exiting, is_independent_record
 from ._writes import Writes
 
 _IGNORED_LOGGERS = LOGGER_NAME, "httpx", "httpcore"  # with their descendants
@@ -28,7 +28,7 @@ class LogHandler(logging.Handler):
 
     A logging call does not wait for the ledger unless 32 MiB of records are waiting. Failures are
     printed to stderr, and never raised. The records of this package and of its HTTP library are
-    ignored. Safe for concurrent use.
+    ignored, as are those that its own requests cause. Safe for concurrent use.
     """
 
     def __init__(self, client: Client, prefix: str, level: int | str = logging.NOTSET) -> None:
@@ -39,6 +39,7 @@ class LogHandler(logging.Handler):
         self._prefix = prefix
         self._writer = _LogWriter(client._core._writes)
         self.addFilter(_is_foreign)
+        self.addFilter(is_independent_record)
 
     def emit(self, record: logging.LogRecord) -> None:
         try:

@@ -10,6 +10,7 @@ import time
 from collections import deque
 from collections.abc import Callable, Iterable
 from contextlib import AsyncExitStack, nullcontext
+from contextvars import ContextVar
 from functools import cache, partial
 from types import TracebackType
 from typing import Any, NoReturn
@@ -25,7 +26,13 @@ from ._errors import (
 )
 from ._fork import STATE_LOCK
 from ._io import run_blocking, start_thread
-from ._log import deferring_warnings, is_in_log_handler, print_warning, warn
+from ._log import (
+    deferring_warnings,
+    is_in_signal_handler,
+    list_calling_handlers,
+    print_warning,
+    warn,
+)
 from ._operations import NO_JSON, Delete, Operation, Put
 from ._results import Receipt
 from ._time_limit import TimeLimit, refund_time
@@ -40,7 +47,13 @@ _MAX_VALUE_BYTES = 47 << 20  # In base64, it fits the 64 MiB of a line.
 # The final flush must report its failure within the 30 s after which process managers usually kill.
 _EXIT_SECONDS = 20.0
 _LOOP_END_SECONDS = 5.0  # The response of a web server may be waiting for that flush.
+_FIRST_RECORD_SECONDS = 5.0  # how long a new handler waits for a request that began before it
 _MAX_REPORTED_KEYS = 10
+
+# The writer that is sending in this context, and the identity of that flush.
+_flush_of_context: ContextVar[tuple[AsyncWriter, object] | None] = ContextVar(
+    "scribe_flush", default=None
+)
 
 # The writers that owe their caller a result or an error, with the process that they belong to.
 _unfinished: dict[AsyncWriter, int] = {}
@@ -87,7 +100,8 @@ class AsyncWriter:
         # STATE_LOCK guards these two. Setting the event ends the timer's thread.
         self._timer: threading.Event | None = None
         self._due: float | None = None  # the time of the next flush, if one is pending
-        self._is_sending = False
+        self._sending: object | None = None  # identifies the flush in progress
+        self._added_by_requests = 0  # operations, since the latest flush began
         self._has_failed = False  # A warning has reported the current outage.
 
     def _reset_after_fork(self) -> None:
@@ -164,6 +178,9 @@ class AsyncWriter:
 
     async def _flush(self, *, keeps_retrying: bool) -> None:
         self._reset_after_fork()
+        if self._is_in_request():
+            raise RuntimeError("the writer is already flushing, and the call is part of that flush")
+
         try:
             await self._send()
         except Exception as error:
@@ -191,7 +208,17 @@ class AsyncWriter:
             raise ValueError("a writer accepts values of up to 47 MiB; use put_stream")
 
         self._reset_after_fork()
+        if self._is_caused_by_request():
+            await self._add_from_request(op)
+            return
+
         await self._transport.io.call_at_loop_end(self._on_loop_end)
+        if self._sending and self._attach_to_handlers():
+            # The request may have missed the new filter, and be waiting for the handler's lock.
+            with TimeLimit(_FIRST_RECORD_SECONDS).enforce():
+                async with self._lock:
+                    pass
+
         while not await self._add_if_ready(op):
             try:
                 # Outside a block, the earlier operations may be those of callers who see no error.
@@ -203,6 +230,36 @@ class AsyncWriter:
 
         if self._pid in _exiting:
             await self._flush_or_print()
+
+    def _is_in_request(self) -> bool:
+        """Report whether the caller is part of the flush in progress, which holds the lock."""
+        return _flush_of_context.get() == (self, self._sending)
+
+    def _is_caused_by_request(self) -> bool:
+        """Report whether the caller is part of a flush, or a task that a flush has started."""
+        flush = _flush_of_context.get()
+        return flush is not None and flush[0] is self and not is_in_signal_handler()
+
+    async def _add_from_request(self, op: Operation) -> None:
+        """Buffer an operation for the next flush. Scheduling one would cause requests forever."""
+        self._attach_to_handlers()
+        async with nullcontext() if self._is_in_request() else self._lock:
+            if not self._buffer.can_add(op):
+                raise RuntimeError("the writer needs a flush, which its own request cannot make")
+
+            self._buffer.add(op)
+            self._added_by_requests += 1
+            _unfinished[self] = self._pid
+
+    def _attach_to_handlers(self) -> bool:
+        """Keep the records of requests from the calling handlers. Report whether any was new."""
+        handlers = list_calling_handlers()
+        self._is_for_logging = self._is_for_logging or bool(handlers)
+
+        new = [handler for handler in handlers if is_independent_record not in handler.filters]
+        for handler in new:
+            handler.addFilter(is_independent_record)
+        return bool(new)
 
     async def _add_if_ready(self, op: Operation) -> bool:
         """Buffer an operation, unless a flush must come first. Report whether it is buffered."""
@@ -266,7 +323,7 @@ class AsyncWriter:
 
     def _schedule_flush(self) -> None:
         """Arrange the flush of an operation that is already in the buffer."""
-        self._is_for_logging = self._is_for_logging or is_in_log_handler()
+        self._attach_to_handlers()
         _register_exit(self._pid)
         with STATE_LOCK:
             _unfinished[self] = self._pid
@@ -325,28 +382,33 @@ class AsyncWriter:
                     if self._due is not None or not only_if_scheduled:
                         await self._send_locked()
         except DeadlineExceededError as error:
-            if self._is_sending:  # Another thread has the lock, and its request may succeed.
+            if self._sending:  # Another thread has the lock, and its request may succeed.
                 raise outcome_unknown(error, None) from error
             raise
 
     async def _send_locked(self) -> None:
-        if self._is_sending:  # The caller is a signal handler.
+        if self._sending:  # The caller is a signal handler.
             raise RuntimeError("the writer is already flushing")
 
         # Operations that arrive meanwhile could otherwise keep the flush from ever ending.
         unsent = len(self._buffer)
+        self._added_by_requests = 0
+        outer = _flush_of_context.get()
         try:
-            self._is_sending = True
+            self._sending = object()
+            _flush_of_context.set((self, self._sending))
             while unsent > 0:
                 sent = await self._buffer.send_next()
                 unsent -= len(sent)
                 self._results += (r for r in sent if self._on_result or not isinstance(r[1], Claim))
         finally:
-            self._is_sending = False
+            self._sending = None
+            # `reset` would fail if the garbage collector closes the caller in another context.
+            _flush_of_context.set(outer)
 
         self._has_failed = False
         with STATE_LOCK:
-            if not self._buffer:
+            if len(self._buffer) <= self._added_by_requests:
                 self._cancel_flush()
 
     def _report(self) -> None:
@@ -387,6 +449,20 @@ def _describe_dropped(dropped: tuple[tuple[str, str], ...]) -> str:
     """Name every key, because at exit the message is the only report."""
     keys = ", ".join(f"{key!r:.200}" for key, _ in dropped)
     return f"; the writer has dropped the operations with an unknown outcome on {keys}"
+
+
+def is_independent_record(_: object) -> bool:
+    """Report whether a record that is being logged has a cause other than the sending of records.
+
+    As a handler's filter, this runs before the handler takes its lock, whose holder may be waiting
+    for the flush. A signal only interrupts the flush, so its records are kept.
+    """
+    flush = _flush_of_context.get()
+    if flush is None:
+        return True
+
+    writer, _ = flush
+    return not (writer._is_for_logging and writer._is_in_request()) or is_in_signal_handler()
 
 
 async def flush_writers(transport: Transport) -> None:
