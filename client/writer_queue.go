@@ -1,0 +1,91 @@
+package client
+
+import (
+	"bytes"
+	"reflect"
+	"runtime"
+	"strings"
+)
+
+// These limit the operations that wait for a Writer's buffer.
+const (
+	maxWaitingOps   = 8 * writerOps
+	maxWaitingBytes = 8 * writerBytes
+)
+
+// A writeQueue holds the operations that arrive while a Writer's buffer is full or in flight. It is
+// not safe for concurrent use.
+type writeQueue struct {
+	ops   []BatchOp
+	bytes int
+
+	progress  chan struct{} // closed when operations leave; nil unless a caller waits for that
+	isStalled bool          // a caller has waited for progress in vain
+}
+
+func (q *writeQueue) isFull() bool {
+	return len(q.ops) >= maxWaitingOps || q.bytes >= maxWaitingBytes
+}
+
+func (q *writeQueue) push(op BatchOp) {
+	op.Value = bytes.Clone(op.Value)
+	q.ops = append(q.ops, op)
+	q.bytes += len(op.Value)
+}
+
+// nextProgress returns a channel that is closed when operations next leave the queue.
+func (q *writeQueue) nextProgress() <-chan struct{} {
+	if q.progress == nil {
+		q.progress = make(chan struct{})
+	}
+	return q.progress
+}
+
+// moveTo moves the first operations to b, as many as can be sent together with those of b.
+func (q *writeQueue) moveTo(b *writeBuffer) error {
+	for len(q.ops) > 0 && (len(b.keys) == 0 || b.canAdd(&q.ops[0])) {
+		op := q.ops[0]
+		q.ops[0] = BatchOp{}
+		q.ops = q.ops[1:]
+		q.bytes -= len(op.Value)
+
+		q.isStalled = false
+		if q.progress != nil {
+			close(q.progress)
+			q.progress = nil
+		}
+
+		if err := b.add(&op); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// A writerCaller describes the functions that have called a Writer.
+type writerCaller struct {
+	// isLogger indicates a caller that may hold a handler's mutex, which a request may need.
+	isLogger bool
+	// isRequest indicates a function that takes part in a Writer's request, such as a transport.
+	isRequest bool
+}
+
+// inspectCaller examines the stack, because neither an io.Writer nor Options.Credentials passes
+// on a context.
+func inspectCaller() (caller writerCaller) {
+	sender := reflect.TypeFor[writeBuffer]().PkgPath() + ".(*writeBuffer).sendAll"
+
+	var stack [256]uintptr
+	frames := runtime.CallersFrames(stack[:runtime.Callers(2, stack[:])])
+	for hasMore := true; hasMore; {
+		var frame runtime.Frame
+		frame, hasMore = frames.Next()
+		switch name := frame.Function; {
+		case strings.HasPrefix(name, "log/slog."), strings.HasPrefix(name, "log."):
+			caller.isLogger = true
+		case name == sender:
+			caller.isRequest = true
+		}
+	}
+	return caller
+}
