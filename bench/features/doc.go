@@ -22,6 +22,12 @@
 // newest with reads that are only proven included. -soak also counts the segment files that proofs
 // of recent writes cause. Both add keys to the ledger.
 //
+// # Signer
+//
+// Each writer puts the documents of the command indexes one after another, through a Go client of its
+// own. Four kinds of window alternate on one ledger: a plain writer, a proven writer, the proven writer
+// beside four plain ones, and those four alone.
+//
 // # Subjects
 //
 // Requests with a subject alternate with plain requests to the same node, which has cached the keys

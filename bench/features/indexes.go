@@ -76,8 +76,8 @@ type indexedLedger struct {
 	written   atomic.Int64
 }
 
-func startIndexed(ctx context.Context, l *lab, customers int, indexes ...client.IndexDefinition) (*indexedLedger, error) {
-	g, err := l.startLedger(ctx, ledgerOptions{})
+func startIndexed(ctx context.Context, l *lab, o ledgerOptions, customers int, indexes ...client.IndexDefinition) (*indexedLedger, error) {
+	g, err := l.startLedger(ctx, o)
 	for i := 0; i < len(indexes) && err == nil; i++ {
 		if _, err = g.plain.AddIndex(ctx, indexes[i]); err == nil {
 			_, err = g.plain.AwaitIndex(ctx, indexes[i].Name, nil)
@@ -109,8 +109,8 @@ func (g *indexedLedger) write(c *conn, n int) error {
 func compareIndexWrites(ctx context.Context, l *lab) error {
 	table := measure.NewTable(os.Stdout, "documents per request", "connections", "documents/s, no index", "two indexes", "ratio")
 	for _, load := range []struct{ batch, callers int }{{1, 1}, {1, 256}, {1000, 4}} {
-		plain, errPlain := startIndexed(ctx, l, writeCustomers)
-		indexed, err := startIndexed(ctx, l, writeCustomers, byCustomer, byAmount)
+		plain, errPlain := startIndexed(ctx, l, ledgerOptions{}, writeCustomers)
+		indexed, err := startIndexed(ctx, l, ledgerOptions{}, writeCustomers, byCustomer, byAmount)
 		if err := cmp.Or(errPlain, err); err != nil {
 			return err
 		}
@@ -134,7 +134,7 @@ func compareQueries(ctx context.Context, l *lab) error {
 	const batch = 5000
 	var sides []queryRound
 	for _, size := range []int{*documents / 10, *documents} {
-		g, err := startIndexed(ctx, l, size/perCustomer, byCustomer)
+		g, err := startIndexed(ctx, l, ledgerOptions{}, size/perCustomer, byCustomer)
 		for left := size; left > 0 && err == nil; left -= batch {
 			err = g.write(nil, min(batch, left))
 		}

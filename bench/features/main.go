@@ -25,6 +25,7 @@ var commands = []command{
 	{indexFlags, "indexed queries beside SQLite, and what indexes cost a write (needs sqlite3)", 5, 2 * time.Second, runIndexes},
 	{paymentFlags, "transfers into one account, beside PostgreSQL (needs postgresql)", 3, 2 * time.Second, runPayments},
 	{proofFlags, "the size and latency of proofs in a large ledger", 3, 2 * time.Second, runProofs},
+	{signerFlags, "a lone proven put, also under indexes and beside plain writers", 9, time.Second / 2, runSigner},
 	{subjectFlags, "what encryption costs a request, and how long an erasure takes", 15, time.Second / 2, runSubjects},
 	{erasureFlags, "the bytes that erasing a person reads from a large archive", 1, 0, runErasure},
 	{tenantFlags, "verified calls of tenants, beside those of an unlimited access key", 5, 0, runTenants},
