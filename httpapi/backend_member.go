@@ -86,7 +86,7 @@ type IndexManager interface {
 type Signer interface {
 	// SigningKeys returns the ledger's current signing keys, as far as this node has them.
 	SigningKeys() []*sign.Key
-	CountWaitingWrites(entries uint64)
+	CountWaitingWrites(writes uint64)
 	// CanRecordTree reports whether Replica.Provable can currently extend proofs without a new segment.
 	CanRecordTree() bool
 	RecordFilters(ctx context.Context)

@@ -63,7 +63,23 @@ func (h proofHandler) proveAnswer(c *call) error {
 	if r.InLedgerTree {
 		opts.IsOverdue = c.startPageTimer()
 	}
+	h.countUnsignedWrites(r.Included)
 	return h.sendAnswer(c, opts, began, 0)
+}
+
+// countUnsignedWrites tells the signer that the caller waits for those entries of runs that are not signed
+// yet. A writer proves its stream in this way, and would otherwise be paced like a reader among writers.
+func (h proofHandler) countUnsignedWrites(runs []stateproof.Run) {
+	state := h.backend.Tree.Signing()
+	if h.backend.Member == nil || state == nil {
+		return
+	}
+
+	for _, run := range runs {
+		if first := max(run.First, state.Newest.Size); first < run.End {
+			h.backend.Member.Signer.CountWaitingWrites(run.End - first)
+		}
+	}
 }
 
 // errIndexChanged indicates that an answer would name an index that its checkpoint no longer has.

@@ -96,7 +96,7 @@ func (p *writeProof) awaitEntries(c *call) error {
 		end = max(end, run.End)
 	}
 	if p.signed.Size < end {
-		c.backend.Member.Signer.CountWaitingWrites(stateproof.CountSeqs(p.entries))
+		c.backend.Member.Signer.CountWaitingWrites(uint64(len(p.entries)))
 	}
 	_, err := p.cover(c)(end - 1)
 	return err

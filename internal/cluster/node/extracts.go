@@ -37,9 +37,6 @@ func (n *Node) RecordExtract(ctx context.Context, x *stateproof.Extract, pads in
 type extractRecorder struct {
 	ledger    *ledger.Ledger
 	submitter *submitter
-	// countWaiting reports the entries of a write to the signer, which would otherwise take the pads
-	// for the writes of other callers and delay its round.
-	countWaiting func(entries uint64)
 
 	mu   sync.Mutex
 	next *extractGroup // accepts more records; may be nil; guarded by mu
@@ -96,7 +93,6 @@ func (r *extractRecorder) writeNext(after *extractGroup) {
 	if u, ok := err.(*nodeapi.Unavailable); ok && u.Reason == nodeapi.OutcomeUnknown { // the caller only reads
 		err = &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "cannot record a proof: " + u.Detail}
 	}
-	r.countWaiting(receipt.Count)
 	g.firstSeq, g.err = receipt.FirstSeq+uint64(g.pads), err
 }
 

@@ -45,9 +45,7 @@ func (g *provenGrouper) noteCheckpoint() { g.group = provenGroup{} }
 // noteProposed adds the batch at the end of the log to the group.
 func (g *provenGrouper) noteProposed(batch []*proposal) {
 	for _, p := range batch {
-		if p.isProven {
-			g.signer.CountProvenWrite()
-		}
+		g.signer.CountProposed(p.isProven)
 	}
 	if g.group.isMixed || !areAllProven(batch) {
 		g.group.isMixed = true

@@ -113,3 +113,28 @@ func TestTickReleasesHeldWrites(t *testing.T) {
 	c.Tick(1)
 	c.wantProposed(1)
 }
+
+// The clock stands still, so a write that waited for a timer would never be signed. Index rows add entries
+// to a command, as the further operations of a batch do.
+func TestLoneProvenWriteIsSignedWithoutPause(t *testing.T) {
+	c := newSigningCluster(t, 3, nil)
+	awaitSigning(c)
+	c.Tick(20)
+
+	for _, n := range []*node.Node{c.Leader(), c.Follower(), c.Leader()} {
+		cmd := provenPut("a")
+		cmd.Ops = append(cmd.Ops, provenPut("b").Ops[0], provenPut("c").Ops[0], provenPut("d").Ops[0])
+		write := n.Driver().Begin(cmd, time.Time{})
+		c.Settle()
+		receipt, err, done := write.Outcome()
+		if !done || err != nil {
+			t.Fatalf("the write: done %v, error %v", done, err)
+		}
+
+		signature := n.Driver().BeginCovering(receipt.FirstSeq+receipt.Count, time.Time{})
+		c.Settle()
+		if _, err, done := signature.Outcome(); !done || err != nil {
+			t.Fatalf("the signature of entry %d: done %v, error %v", receipt.FirstSeq, done, err)
+		}
+	}
+}

@@ -43,7 +43,7 @@ func (n *Node) RecordAudit(ctx context.Context, a sign.Audit) error {
 func (n *Node) SigningKeys() []*sign.Key { return n.signer.SigningKeys() }
 
 // CountWaitingWrites is like [signer.Daemon.CountWaitingWrites].
-func (n *Node) CountWaitingWrites(entries uint64) { n.signer.CountWaitingWrites(entries) }
+func (n *Node) CountWaitingWrites(writes uint64) { n.signer.CountWaitingWrites(writes) }
 
 // BeginCovering is the non-blocking form of Covering, for manual mode. A zero deadline means no
 // deadline.

@@ -75,7 +75,7 @@ func (n *Node) createComponents() {
 		health: n.health, queue: n.queue, inbox: n.inbox, barrier: n.Barrier,
 		planner: &writeplan.Planner{Ledger: n.ledger, Keys: n.subjects, Clock: planClock{n.clock}},
 	}
-	n.extractRecorder = &extractRecorder{ledger: n.ledger, submitter: n.submitter, countWaiting: n.CountWaitingWrites}
+	n.extractRecorder = &extractRecorder{ledger: n.ledger, submitter: n.submitter}
 	n.filterRecorder = &filterRecorder{
 		opts: &n.opts, ledger: n.ledger, status: &n.status, space: &n.space, health: n.health,
 		queries: n.queries, submitter: n.submitter, metrics: n.metrics,

@@ -17,8 +17,9 @@ import (
 // waiters tracks the callers that are waiting for a signature. On the leader, this includes callers
 // on other members.
 type waiters struct {
-	arrived  atomic.Uint64 // demands since this member last started a round
-	proposed atomic.Uint64 // proven writes that this member has proposed since then
+	arrived atomic.Uint64 // demands since this member last started a round
+	writes  atomic.Uint64 // commands of callers that this member has proposed since then
+	proven  atomic.Uint64 // those among them whose callers will wait for a signature
 
 	mu      sync.Mutex
 	changed chan struct{} // closed by notify; nil if there are no subscribers
@@ -56,29 +57,33 @@ func (w *waiters) addDemand(size uint64, until time.Time) {
 	}
 }
 
-// areMostlyWriters reports whether there are about as many callers as unsigned entries. The callers are
-// then the writers themselves.
-func (w *waiters) areMostlyWriters(unsigned uint64) bool {
-	return 2*w.arrived.Load() >= unsigned
+// areMostlyWriters reports whether about as many callers wait as have written. It counts commands and
+// not entries, or the index rows of a write would pass for the writes of other callers.
+func (w *waiters) areMostlyWriters() bool {
+	return 2*max(w.arrived.Load(), w.proven.Load()) >= w.writes.Load()
 }
 
-// CountWaitingWrites notes that the next caller waits on behalf of the writers of that many entries,
-// which can shorten the interval between rounds.
-func (d *Daemon) CountWaitingWrites(entries uint64) { d.waiters.arrived.Add(entries) }
+// CountWaitingWrites notes that the next caller waits on behalf of up to that many writes, which can
+// shorten the interval between rounds.
+func (d *Daemon) CountWaitingWrites(writes uint64) { d.waiters.arrived.Add(writes) }
 
-// CountProvenWrite notes that this member has proposed a command whose caller will wait for a signature.
-// A batch is one command. Many such commands can lengthen the interval between rounds.
-func (d *Daemon) CountProvenWrite() { d.waiters.proposed.Add(1) }
+// CountProposed notes that this member has proposed a caller's command. A batch is one command. isProven
+// indicates that the caller will wait for a signature.
+func (d *Daemon) CountProposed(isProven bool) {
+	d.waiters.writes.Add(1)
+	if isProven {
+		d.waiters.proven.Add(1)
+	}
+}
 
-// SignSoon requests a checkpoint of all applied entries as if their writers were waiting for it, and
-// reports whether one is to be expected. None is if those entries are signed, or signing is stalled.
+// SignSoon requests a checkpoint of all applied entries, and reports whether one is to be expected. None
+// is if those entries are signed, or signing is stalled.
 func (d *Daemon) SignSoon() bool {
 	l, now := d.host.Ledger(), d.host.Now()
 	state, size := l.Signing(), l.NextSeq()
 	if state == nil || size <= state.Newest.Size || d.currentFault() != nil {
 		return false
 	}
-	d.CountWaitingWrites(size - state.Newest.Size)
 	d.waiters.addDemand(size, now.Add(d.opts.Timeout))
 	d.Wake()
 	return true

@@ -5,31 +5,32 @@ import (
 	"time"
 )
 
-func TestRoundsAreFrequentOnlyIfWritersWait(t *testing.T) {
-	var d Daemon
-	for size := range uint64(32) {
-		d.waiters.addDemand(size, time.Time{})
-	}
-	if got := d.demandInterval(64); got != time.Millisecond {
-		t.Errorf("with half of the writers waiting, the interval is %v", got)
-	}
-	if got := d.demandInterval(1000); got != 10*time.Millisecond {
-		t.Errorf("with few writers waiting, the interval is %v", got)
-	}
-}
-
-func TestBatchCountsAsOneWriter(t *testing.T) {
+func TestIntervalDependsOnWhoWaits(t *testing.T) {
 	const round = 2 * time.Millisecond
-	d := Daemon{pacer: pacer{congestion: time.Second, round: round, writes: 64}}
-	d.CountWaitingWrites(64)
-	d.CountProvenWrite()
-	if got := d.demandInterval(64); got > round {
-		t.Errorf("after one batch of 64 entries, the interval is %v", got)
-	}
-	for range 63 {
-		d.CountProvenWrite()
-	}
-	if got := d.demandInterval(64); got != maxRoundInterval {
-		t.Errorf("after 64 writes, the interval is %v", got)
+	busy := pacer{congestion: time.Second, round: round, writes: 64}
+	for name, tc := range map[string]struct {
+		pacer                  pacer
+		proven, plain, readers int
+		want                   time.Duration
+	}{
+		"a lone proven write":             {pacer: busy, proven: 1},
+		"proven writes on idle members":   {pacer: pacer{round: round, writes: 64}, proven: 64},
+		"proven writes on busy members":   {pacer: busy, proven: 64, want: maxRoundInterval},
+		"a proven write among plain ones": {pacer: busy, proven: 1, plain: 8, want: 3 * round},
+		"the same on a slow disk":         {pacer: pacer{round: 4 * round}, proven: 1, plain: 8, want: maxRoundInterval},
+		"a reader for every second write": {plain: 64, readers: 32, want: readRoundInterval},
+		"a few readers among many writes": {plain: 1000, readers: 32, want: maxRoundInterval},
+	} {
+		d := Daemon{pacer: tc.pacer}
+		for i := range tc.proven + tc.plain {
+			d.CountProposed(i < tc.proven)
+		}
+		for range tc.readers {
+			d.waiters.addDemand(1, time.Time{})
+		}
+
+		if got := d.demandInterval(); got != tc.want {
+			t.Errorf("%s: the interval is %v, want %v", name, got, tc.want)
+		}
 	}
 }

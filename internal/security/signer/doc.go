@@ -22,9 +22,12 @@
 // # Frequency
 //
 // By default, the ledger signs every 0.8 s while entries are arriving. An idle ledger signs no
-// checkpoints. For waiting callers, the ledger signs at most every 10 ms, or every millisecond if
-// most writers wait for proofs. If many of them wait and the members are short of CPU time, the
-// leader lengthens that interval to up to 10 ms, so that more writes share a checkpoint.
+// checkpoints. For waiting callers, the time between two rounds depends on the writes since the last one:
+//
+//   - If most of those writes wait for proofs, the next round starts immediately. If there are many, and
+//     the members are short of CPU time, the leader waits up to 10 ms, so that more of them share it.
+//   - If only some do, rounds take about a third of the time, and start at most 10 ms apart.
+//   - If none does, rounds start every 10 ms, or every millisecond if about as many readers wait.
 //
 // Proven writes share a sync with the previous checkpoint. A write that arrives while a checkpoint
 // is being made must wait for the next one anyway. If its caller wants a proof, the leader

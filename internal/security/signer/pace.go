@@ -3,9 +3,12 @@ package signer
 import "time"
 
 const (
-	// While callers are waiting, rounds start between minRoundInterval and maxRoundInterval apart.
-	minRoundInterval = time.Millisecond
+	// While callers are waiting, rounds start at most maxRoundInterval apart.
 	maxRoundInterval = 10 * time.Millisecond
+	// readRoundInterval is the shortest interval if no proven write is waiting.
+	readRoundInterval = time.Millisecond
+	// plainWritesFactor is the interval among mostly plain writes, as a multiple of a round's duration.
+	plainWritesFactor = 3
 
 	// writesPerRound is the number of writes that justify an interval as long as a round. With fewer
 	// writes in a checkpoint, the next round starts as soon as the last has ended.
@@ -65,11 +68,21 @@ func (p *pacer) recordRound(took time.Duration) { addSample(&p.round, min(took, 
 // interval returns the time from the start of the last round to that of the next, for which a number of
 // proven writes are waiting.
 func (p *pacer) interval(waiting uint64) time.Duration {
-	if waiting <= 1 {
-		// The averages may describe a load that has ended.
-		return minRoundInterval
+	switch waiting {
+	case 0:
+		return readRoundInterval
+	case 1:
+		// No other write would share the checkpoint. The averages may describe a load that has ended.
+		return 0
 	}
+
 	forWrites := time.Duration(float64(p.round) * p.writes / writesPerRound)
 	forCongestion := congestionFactor * (p.congestion - ordinaryCongestion)
-	return max(minRoundInterval, min(forWrites, forCongestion, maxRoundInterval))
+	return max(0, min(forWrites, forCongestion, maxRoundInterval))
+}
+
+// intervalAmongPlainWrites is like interval if most writes need no proof. Rounds compete with those writes
+// for the log and the processors, so they get a fixed share of the time, on a fast machine as on a slow one.
+func (p *pacer) intervalAmongPlainWrites() time.Duration {
+	return min(plainWritesFactor*p.round, maxRoundInterval)
 }

@@ -31,7 +31,7 @@ func TestOnlyManyWritersOnBusyMembersAreDelayed(t *testing.T) {
 			p.recordRoots(tc.roots[i%len(tc.roots)])
 		}
 		got := p.interval(tc.writes).Round(10 * us)
-		if got <= max(tc.round, minRoundInterval) {
+		if got <= tc.round {
 			got = 0
 		}
 		if got != tc.want {
@@ -54,7 +54,7 @@ func TestPacingEndsWithTheCongestion(t *testing.T) {
 		for range tc.rounds {
 			p.recordRoots(tc.later)
 		}
-		if got := p.interval(64); got != minRoundInterval {
+		if got := p.interval(64); got > p.round {
 			t.Errorf("%s, the interval is %v", name, got)
 		}
 	}

@@ -92,7 +92,7 @@ func (d *Daemon) shouldStartRound(state *sign.State, now time.Time) bool {
 		if d.opts.Unpaced {
 			return true
 		}
-		wait = d.demandInterval(size - state.Newest.Size)
+		wait = d.demandInterval()
 	}
 	wait -= now.Sub(d.lastRound)
 	if wait > 0 && !d.lastRound.IsZero() {
@@ -103,19 +103,25 @@ func (d *Daemon) shouldStartRound(state *sign.State, now time.Time) bool {
 }
 
 // demandInterval returns the minimum time between rounds while callers are waiting.
-func (d *Daemon) demandInterval(unsigned uint64) time.Duration {
-	if !d.waiters.areMostlyWriters(unsigned) {
-		// A round costs a log entry, so a few callers must not slow down many writers.
+func (d *Daemon) demandInterval() time.Duration {
+	proven := d.waiters.proven.Load()
+	switch {
+	case d.waiters.areMostlyWriters():
+		return d.pacer.interval(proven)
+	case proven > 0:
+		return d.pacer.intervalAmongPlainWrites()
+	default:
+		// A round costs a log entry, so a few readers must not slow down many writers.
 		return maxRoundInterval
 	}
-	return d.pacer.interval(d.waiters.proposed.Load())
 }
 
 // newRound starts a round. It returns nil if the keys have changed since state was read.
 func (d *Daemon) newRound(state *sign.State, st *raft.Status, now time.Time) *round {
 	d.lastRound = now
 	d.waiters.arrived.Store(0)
-	d.pacer.recordWrites(d.waiters.proposed.Swap(0))
+	d.waiters.writes.Store(0)
+	d.pacer.recordWrites(d.waiters.proven.Swap(0))
 	r := &round{term: st.Term, changes: state.Changes, began: now, c: tlog.Checkpoint{Origin: state.Origin}, roots: make(map[uint64]merkle.Hash)}
 	r.c.Size, r.c.Root = d.host.Ledger().Root()
 	if d.host.Ledger().Signing().Changes != r.changes {
