@@ -21,7 +21,7 @@ import (
 //	open      endpoints, verify, state_file, access_key, ca_file,       {}
 //	          max_age_ms, attempts, timeout_ms, access_key_file,
 //	          cert_file, key_file, policy, proxy, verify_file,
-//	          fetch (a dishonest.Transport)
+//	          fetch (a dishonest.Transport), unproven_writes
 //	close                                                               {}; closes only the client
 //	accept_loss                                                         {}
 //	put       key, value, content_type, if_seq, if_absent,              {"seq"}
@@ -63,7 +63,8 @@ import (
 // if_seq and if_absent. A transfer is one transaction that reads and writes two keys with decimal
 // values, of which an absent one is 0. bulk writes the key prefix + i, with 8 digits, and the value
 // "v" + i for each i below count, with the bulk writer. The history of an unknown key is empty.
-// open closes the previous client. value_size pads each value with dots.
+// open closes the previous client, and with unproven_writes, the new one opts out of proving its writes.
+// value_size pads each value with dots.
 //
 // history, range, query and entries also take filter, limit and allow_incomplete, and all but entries take as_of.
 // get_many takes as_of, evidence takes as_of and allow_incomplete, and check_evidence takes allow_incomplete.
