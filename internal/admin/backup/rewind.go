@@ -36,6 +36,14 @@ func (t *backupRun) checkRewind(ctx context.Context, p archive.Publication) erro
 	return err
 }
 
+// markRewind tells readers that the backup has objects of two histories, if this run makes it so.
+func (t *backupRun) markRewind(ctx context.Context) error {
+	if !t.mustRewind {
+		return nil
+	}
+	return t.retry.Do(ctx, func(ctx context.Context) error { return archive.BeginRewind(ctx, t.store) })
+}
+
 func cannotRewindError(store objstore.Store, cause error) error {
 	return fmt.Errorf("%s has another history, which cannot be discarded: %w; back up to a new location, with a new place for any subject keys",
 		store.Name(), cause)

@@ -238,6 +238,10 @@ func (t *backupRun) takeSnapshot(ctx context.Context) error {
 		return err
 	}
 	t.warnIfUnconditional(ctx)
+	// Copying the keys already discards the erasures of the other history.
+	if err := t.markRewind(ctx); err != nil {
+		return err
+	}
 	if hasKeys {
 		if err := t.copyKeys(ctx, in, &from); err != nil {
 			return t.keys.leaveOut(err)
@@ -257,10 +261,9 @@ func (t *backupRun) takeSnapshot(ctx context.Context) error {
 			return err
 		}
 	}
-	if t.mustRewind {
-		if err := t.retry.Do(ctx, func(ctx context.Context) error { return archive.BeginRewind(ctx, t.store) }); err != nil {
-			return err
-		}
+	// The first mark may have lapsed while the segments were copied.
+	if err := t.markRewind(ctx); err != nil {
+		return err
 	}
 	if err := archive.ReplaceTiles(ctx, t.store, p, t.lostTiles); err != nil {
 		return err
