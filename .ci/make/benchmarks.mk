@@ -11,6 +11,10 @@ cover: ## report test coverage
 bench-payments: build $(SQL_TOOLS)/stamp ## measure a tenant's transfers into one account beside PostgreSQL (needs Python and Debian's postgresql)
 	$(GO) run ./bench/features payments -tenant -node $(BIN)/scribe-node -python $(SQL_TOOLS)/bin/python
 
+.PHONY: bench-interfaces
+bench-interfaces: build sdk-tools ## measure the CPU time and the requests of each main call in every client; INTERFACES takes flags
+	$(GO) run ./bench/features interfaces $(INTERFACES)
+
 .PHONY: bench-sdk
 bench-sdk: build ## measure the bulk writes and verified reads of the SDKs
 	@set -e; for sdk in $(SDKS); do $(SDK_MAKE) tools bench; done

@@ -49,7 +49,7 @@ test-frameworks: build ## run the SDKs in Celery, gunicorn, uWSGI, Next.js and w
 	@set -e; for sdk in $(SDKS); do $(SDK_MAKE) test-frameworks; done
 
 SQL_TOOLS := $(BIN)/sql-tools
-SQL_SCRIPTS := bench/features/payments.py examples/postgres internal/admin/migrate/qldb_ion_to_json.py
+SQL_SCRIPTS := bench/features/interfaces.py bench/features/payments.py examples/postgres internal/admin/migrate/qldb_ion_to_json.py
 
 $(SQL_TOOLS)/stamp: $(E2E)/sql/requirements.txt sdk/python/requirements-dev.txt
 	python3 -m venv $(@D)

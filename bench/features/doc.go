@@ -15,6 +15,12 @@
 // yields the mean time of its queries. For writes, a node with two indexes alternates with a node
 // that has none.
 //
+// # Interfaces
+//
+// One caller makes verified calls one after another, against one node without TLS. Values have 256 bytes. Go,
+// Python and TypeScript each run in a driver process, whose CPU time is read from outside. The node's
+// metrics count the requests. Each cell has a new process and a round that does not count.
+//
 // # Proofs
 //
 // The node holds the keys of package dataset. Proofs are requested over one connection, and

@@ -77,6 +77,29 @@ func startFilledLedger(ctx context.Context, l *lab, env []string) (*ledger, erro
 	return g, g.Settle()
 }
 
+// startGateway runs the gateway of the program scribe in group, and waits until it is ready.
+func startGateway(ctx context.Context, group *localnode.Group, scribe, logName string, flags []string) (*localnode.Process, error) {
+	addrs, err := localnode.FreeAddresses(1)
+	if err != nil {
+		return nil, err
+	}
+	logFile, err := os.Create(logName)
+	if err != nil {
+		return nil, err
+	}
+	defer logFile.Close()
+
+	gateway := &localnode.Process{Address: addrs[0], Output: logFile}
+	if err := group.Start(ctx, gateway, scribe, append([]string{"gateway", "--listen", addrs[0]}, flags...)...); err != nil {
+		return nil, err
+	}
+	if err := gateway.AwaitReady("/readyz"); err != nil {
+		logged, _ := os.ReadFile(logName) // only adds detail
+		return nil, fmt.Errorf("%w\n%s", err, logged)
+	}
+	return gateway, nil
+}
+
 // removeLedgers stops all nodes and deletes their temporary data.
 func (l *lab) removeLedgers() error {
 	l.nodes.Stop()

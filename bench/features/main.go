@@ -23,6 +23,7 @@ type command struct {
 
 var commands = []command{
 	{indexFlags, "indexed queries beside SQLite, and what indexes cost a write (needs sqlite3)", 5, 2 * time.Second, runIndexes},
+	{interfaceFlags, "the CPU time and the requests of each main call, through every client", 3, 0, runInterfaces},
 	{paymentFlags, "transfers into one account, beside PostgreSQL (needs postgresql)", 3, 2 * time.Second, runPayments},
 	{proofFlags, "the size and latency of proofs in a large ledger", 3, 2 * time.Second, runProofs},
 	{signerFlags, "a lone proven put, also under indexes and beside plain writers", 9, time.Second / 2, runSigner},

@@ -13,7 +13,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/scribe-ledger/scribe/bench/internal/localnode"
 	"github.com/scribe-ledger/scribe/bench/internal/measure"
 	"github.com/scribe-ledger/scribe/client"
 )
@@ -28,35 +27,18 @@ const (
 )
 
 // startGateway runs scribe gateway with the tenant's access key. The program is beside the node's.
-func (b *bank) startGateway(ctx context.Context, l *lab) error {
-	addrs, err := localnode.FreeAddresses(1)
-	if err != nil {
-		return err
-	}
+func (b *bank) startGateway(ctx context.Context, l *lab) (err error) {
 	keyFile := b.Dir + ".key"
 	if err := os.WriteFile(keyFile, []byte(b.secret), 0o600); err != nil {
 		return err
 	}
-	logFile, err := os.Create(b.Dir + ".gateway.log")
-	if err != nil {
-		return err
-	}
-	defer logFile.Close()
 
-	args := []string{"gateway", "--listen", addrs[0], "--endpoint", strings.Join(b.urls, ","),
-		"--access-key-file", keyFile, "--state", b.Dir + ".trust"}
+	flags := []string{"--endpoint", strings.Join(b.urls, ","), "--access-key-file", keyFile, "--state", b.Dir + ".trust"}
 	for _, verifier := range b.verifiers {
-		args = append(args, "--verifier-key", verifier)
+		flags = append(flags, "--verifier-key", verifier)
 	}
-	b.gateway = &localnode.Process{Address: addrs[0], Output: logFile}
-	if err := l.nodes.Start(ctx, b.gateway, filepath.Join(filepath.Dir(l.program), "scribe"), args...); err != nil {
-		return err
-	}
-	if err := b.gateway.AwaitReady("/readyz"); err != nil {
-		logged, _ := os.ReadFile(logFile.Name()) // only adds detail
-		return fmt.Errorf("%w\n%s", err, logged)
-	}
-	return nil
+	b.gateway, err = startGateway(ctx, &l.nodes, filepath.Join(filepath.Dir(l.program), "scribe"), b.Dir+".gateway.log", flags)
+	return err
 }
 
 // gatewayRow returns the row in which each caller pays into the hot account over its own connection.

@@ -1,0 +1,77 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"iter"
+	"math/big"
+	"os"
+
+	"github.com/scribe-ledger/scribe/client"
+)
+
+// driveGo is the driver of the Go client.
+func driveGo(ctx context.Context) error {
+	c, err := client.New([]string{os.Getenv("BENCH_URL")}, client.Options{Key: os.Getenv("BENCH_ACCESS_KEY"),
+		Verifiers: []string{os.Getenv("BENCH_VERIFIERS")}, StateFile: os.Getenv("BENCH_STATE_FILE")})
+	if err != nil {
+		return err
+	}
+
+	for jobs := json.NewDecoder(os.Stdin); jobs.More(); {
+		var j job
+		if err := jobs.Decode(&j); err != nil {
+			return err
+		}
+
+		value := newText(j.Size)
+		for _, key := range j.Keys {
+			if err := callGo(ctx, c, j, key, value); err != nil {
+				return err
+			}
+		}
+		fmt.Println("done")
+	}
+	return nil
+}
+
+func callGo(ctx context.Context, c *client.Client, j job, key string, value []byte) error {
+	switch j.Call {
+	case "get":
+		return getCurrent(ctx, c, key)
+	case "put":
+		_, err := c.Put(ctx, key, value, client.PutOptions{Prove: true})
+		return err
+	case "range":
+		return wantResults(c.Range(ctx, client.RangeOptions{Start: key, End: shopPrefix + "p", Limit: uint64(j.Size)}), j.Size)
+	case "query":
+		return wantResults(c.Query(ctx, shopIndex, client.QueryOptions{Eq: []string{key}}), j.Size)
+	default:
+		return transferInGo(ctx, c, key, j.Size)
+	}
+}
+
+func wantResults(results iter.Seq2[*client.Entry, error], want int) error {
+	got, err := count(results)
+	if err == nil && got != want {
+		return fmt.Errorf("the list has %d results, want %d", got, want)
+	}
+	return err
+}
+
+func transferInGo(ctx context.Context, c *client.Client, prefix string, n int) error {
+	transfers := make([]client.Transfer, n)
+	for i := range transfers {
+		transfers[i] = client.Transfer{Key: fmt.Sprint(prefix, "-", i),
+			Adds: []client.TransferAdd{{Key: shopPayer, Amount: big.NewInt(-1)}, {Key: shopPayee, Amount: big.NewInt(1)}}}
+	}
+
+	results, err := c.SubmitTransfers(ctx, transfers)
+	for _, r := range results {
+		if r.Outcome != client.TransferApplied {
+			return fmt.Errorf("a transfer is not applied: %+v", r)
+		}
+	}
+	return err
+}
