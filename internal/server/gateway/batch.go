@@ -85,11 +85,24 @@ func (op *operation) toClient() (client.BatchOp, error) {
 			return client.BatchOp{}, err
 		}
 	}
-	text, err := json.Marshal(op)
+
+	// The parser only needs to know which form of value there is. Encoding a large one to parse it
+	// again would take a quarter of the call's time.
+	fields, value := *op, op.ValueB64
+	if op.Value != nil {
+		fields.Value, value = new(""), []byte(*op.Value)
+	}
+	if op.ValueB64 != nil {
+		fields.ValueB64 = []byte{}
+	}
+
+	text, err := json.Marshal(&fields)
 	if err != nil {
 		return client.BatchOp{}, err
 	}
-	return calljson.ParseOperation(text)
+	parsed, err := calljson.ParseOperation(text)
+	parsed.Value = value
+	return parsed, err
 }
 
 // toOps validates the request and returns its operations.
