@@ -60,7 +60,7 @@ func (sp *segmentProver) extendToPin(
 	if x.checkpoint, err = sp.checkpoints.acceptCosigned(ctx, via, note); err != nil {
 		return x, err
 	}
-	pin := sp.checkpoints.history.pinned()
+	pin, era := sp.checkpoints.history.currentPin()
 	target := limitTo(pin.Size, keys.before)
 	// Concurrent calls also move the pin, and this proof need not cover what they have seen since.
 	endsEarly := x.asOf < min(target, max(known, x.checkpoint.Size))
@@ -80,7 +80,10 @@ func (sp *segmentProver) extendToPin(
 		if target-x.asOf > maxRun || sp.records.bundles.forbidden.Load() {
 			return askToSeal()
 		}
-		x.unsealed, err = sp.records.provenRecords(ctx, via, pin, x.asOf, target)
+		// In an idle ledger, every read needs the same few entries.
+		err = sp.records.walkCached(ctx, via, pin, era, x.asOf, target, func(r *tlog.Record) {
+			x.unsealed = append(x.unsealed, *r)
+		})
 		if IsCode(err, CodeForbidden) {
 			sp.records.bundles.forbidden.Store(true)
 		}
