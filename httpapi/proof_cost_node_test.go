@@ -179,3 +179,18 @@ func TestLiesInStateProofs(t *testing.T) {
 		}
 	}
 }
+
+func TestQueriesOfAnIdleLedgerTakeOneRequest(t *testing.T) {
+	c, m := startOrders(t)
+	for customer := range 3 {
+		m.requests.Store(0)
+		for _, err := range c.Query(t.Context(), byCustomer().Name, client.QueryOptions{Eq: []string{fmt.Sprint(customer)}}) {
+			testkit.NoError(t, err)
+		}
+
+		// The first query also fetches the entries that follow the sorted trees.
+		if customer > 0 && m.requests.Load() != 1 {
+			t.Errorf("query %d has taken %d requests", customer, m.requests.Load())
+		}
+	}
+}
