@@ -22,7 +22,10 @@ export default defineConfig(
     files: ["sdk/typescript/src/**/*.ts"],
     ignores: ["sdk/typescript/src/node/**"],
     rules: {
-      "no-restricted-imports": ["error", { patterns: ["node:*"] }],
+      "no-restricted-imports": [
+        "error",
+        { patterns: [{ group: ["node:*"], allowTypeImports: true }] },
+      ],
       "no-restricted-globals": ["error", "Buffer", "process"],
     },
   },

@@ -1,6 +1,14 @@
+import { join } from "node:path";
 import { defineConfig } from "vitest/config";
 
+const built = (path) => join(import.meta.dirname, "dist", path);
+
 export default defineConfig({
+  // Tests also import single modules, whose classes differ from those in dist/bundle. The programs
+  // that tests start use that bundle.
+  resolve: {
+    alias: { "scribe-ledger/node": built("node/index.js"), "scribe-ledger": built("index.js") },
+  },
   test: {
     // Generous, because a busy machine must not fail a test.
     testTimeout: 120_000,

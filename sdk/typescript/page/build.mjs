@@ -21,6 +21,17 @@ const sha256 = (text, encoding) => createHash("sha256").update(text).digest(enco
 // A change of the looks keeps the hash.
 const hashOf = (page) => sha256(page.replace(/(id="looks">)[^<]*/, "$1"), "hex");
 
+// The page never runs in Node.js, so the minifier can drop the branches that use its primitives.
+const omitNative = {
+  name: "omit-native",
+  setup({ onLoad }) {
+    onLoad({ filter: /src.base.\w+\.ts$/ }, ({ path }) => ({
+      contents: read(path).replace(/(?<!\/)\bnative\.\w+/g, "undefined"),
+      loader: "ts",
+    }));
+  },
+};
+
 async function bundle(entry, loader) {
   const { outputFiles } = await build({
     absWorkingDir: here,
@@ -28,6 +39,7 @@ async function bundle(entry, loader) {
     bundle: true,
     target: "es2022",
     minifyWhitespace: true,
+    plugins: [omitNative],
     write: false,
   });
   // In one pass, the short names would depend on comments and on code that the page does not use.

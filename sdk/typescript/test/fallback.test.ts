@@ -11,6 +11,7 @@ import {
 } from "scribe-ledger";
 import { afterAll, afterEach, beforeAll, expect, test, vi } from "vitest";
 import { Ledger } from "./harness.js";
+import { withoutNative } from "./portable.js";
 
 const ledger = new Ledger();
 beforeAll(() => ledger.start());
@@ -27,6 +28,7 @@ const verifyInNode: Ed25519Verify = (signature, message, publicKey) => {
 };
 
 test("a page on plain HTTP verifies with the fallback, and keeps its trust state", async () => {
+  withoutNative();
   vi.stubGlobal("crypto", { getRandomValues: crypto.getRandomValues.bind(crypto) });
   vi.stubGlobal("navigator", {});
   vi.stubGlobal("isSecureContext", false);
@@ -56,6 +58,7 @@ test("trustStorage rejects the locks of Node.js, which exclude no other process"
 });
 
 test("the fallback is used only if WebCrypto lacks Ed25519", async () => {
+  withoutNative();
   const note = await ledger.read("/checkpoint");
   const fallback = vi.fn(verifyInNode);
   setEd25519Fallback(fallback);

@@ -81,6 +81,18 @@ const omitUnused = {
         loader: "ts",
       }));
     }
+    // The console never runs in Node.js.
+    onLoad({ filter: /typescript.src.base.native\.ts$/ }, () => ({
+      contents: "export const native = {};",
+    }));
+    onLoad({ filter: /typescript.src.http.direct\.ts$/ }, () => ({
+      contents: "export const chooseSend = (send) => send ?? fetch;",
+    }));
+    // A browser shows neither the requests of its fetch nor the cause of their failure.
+    onLoad({ filter: /typescript.src.http.sendings\.ts$/ }, () => ({
+      contents: `export class Sendings {
+        count = 0; observe(_, send) { return send(); } showsUnsent() { return false; } }`,
+    }));
     // The console keeps no answers.
     onLoad({ filter: /typescript.src.proven.answerlog\.ts$/ }, () => ({
       contents: `export const UNLIMITED = "";

@@ -1,4 +1,5 @@
 import { checkArgument } from "../errors.js";
+import { native } from "./native.js";
 import { isBytes } from "./runtime.js";
 
 /** A key or value: text, which is stored as UTF-8, or bytes. */
@@ -40,6 +41,8 @@ export function toBytes(data: Data): Uint8Array {
 export function toByteString(data: Data): ByteString {
   if (typeof data === "string" && isAscii(data)) return data as ByteString;
   const bytes = toBytes(data);
+  if (native.toByteString) return native.toByteString(bytes) as ByteString;
+
   let out = "";
   for (let at = 0; at < bytes.length; at += 8192) {
     out += Reflect.apply(String.fromCharCode, null, bytes.subarray(at, at + 8192)) as string;
@@ -85,12 +88,17 @@ export function fromBase64(text: string): ByteString | undefined {
 }
 
 export function toHex(bytes: string): string {
+  if (native.toHex) return native.toHex(bytes);
+
   let out = "";
   for (let i = 0; i < bytes.length; i++) out += (256 + bytes.charCodeAt(i)).toString(16).slice(1);
   return out;
 }
 
+/** Decodes pairs of hex digits, which must be valid. */
 export function fromHex(hex: string): string {
+  if (native.fromHex) return native.fromHex(hex);
+
   return hex.replace(/../g, (digits) => String.fromCharCode(parseInt(digits, 16)));
 }
 

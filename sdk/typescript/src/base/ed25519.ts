@@ -1,4 +1,5 @@
 import { ScribeError } from "../errors.js";
+import { native } from "./native.js";
 import { webCrypto } from "./sha256.js";
 
 /** Reports whether `signature` is a valid Ed25519 signature (RFC 8032) of `message`. */
@@ -20,13 +21,16 @@ export function setEd25519Fallback(verify: Ed25519Verify | undefined): void {
 
 /** Throws if the runtime certainly cannot check a signature. */
 export function requireEd25519(): void {
-  if (fallback ?? webCrypto()) return;
+  if (native.verifyEd25519 ?? fallback ?? webCrypto()) return;
   throw new ScribeError(
     "cannot verify: WebCrypto is missing; serve the page over HTTPS or from localhost, or call setEd25519Fallback",
   );
 }
 
 export const verifyEd25519: Ed25519Verify = async (signature, message, publicKey) => {
+  const verdict = native.verifyEd25519?.(signature, message, publicKey);
+  if (verdict !== undefined) return verdict;
+
   requireEd25519();
   const subtle = webCrypto();
   const key = await subtle

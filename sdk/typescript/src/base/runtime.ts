@@ -2,7 +2,7 @@
 // realms, so neither `location` nor `instanceof` is reliable.
 
 interface Process {
-  versions?: { node?: string; electron?: string };
+  versions?: { node?: string; electron?: string; undici?: string; bun?: string; deno?: string };
   /** Set by Node.js while the listeners of "exit" run. */
   _exiting?: boolean;
   /** A bundler's or a Worker's substitute for the process may lack it. */
@@ -14,6 +14,19 @@ interface Process {
 export function nodeProcess(): Process | undefined {
   const { process } = globalThis as { process?: Process };
   return process?.versions?.node ? process : undefined;
+}
+
+/** Reports whether the runtime is Node.js itself, and not one that imitates or embeds it. */
+export function isNodeJs(): boolean {
+  const process = nodeProcess();
+  const { undici, bun, deno, electron } = process?.versions ?? {};
+  const isWorker = globalThis.navigator?.userAgent === "Cloudflare-Workers";
+  return !!process?.getBuiltinModule && !!undici && !(bun || deno || electron || isWorker);
+}
+
+/** Loads a module of Node.js, which must exist. An import would break bundles for other runtimes. */
+export function builtIn<Module>(id: `node:${string}`): Module {
+  return nodeProcess()?.getBuiltinModule?.(id) as Module;
 }
 
 /** Reports whether the global `fetch` is that of a browser. */

@@ -1,7 +1,8 @@
-// SHA-256 of the ledger's encodings, computed by @noble/hashes. WebCrypto cannot hash a stream, and
-// each of its asynchronous digests takes many times longer than hashing a Merkle node here.
+// SHA-256 of the ledger's encodings, computed by Node.js or else by @noble/hashes. WebCrypto cannot
+// hash a stream, and each of its asynchronous digests takes many times longer than a Merkle node.
 
 import type { ByteString } from "./bytes.js";
+import { type HashStream, native } from "./native.js";
 import * as noble from "./noble.js";
 
 /** A SHA-256 hash as 64 lower-case hex digits. */
@@ -9,7 +10,7 @@ export type Hash = string;
 
 export const EMPTY_HASH = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
 
-/** The size from which WebCrypto is faster. */
+/** The size from which WebCrypto is faster than the library. */
 const NATIVE_BYTES = 4096;
 
 /** Holds a Merkle node or a typical record. */
@@ -26,7 +27,7 @@ export class Sha256 {
   private readonly pending = new Uint8Array(PENDING_BYTES);
   private pendingSize = 0;
   /** Has hashed the bytes before the pending ones. A short input needs none. */
-  private stream?: ReturnType<typeof noble.sha256.create>;
+  private stream?: HashStream;
 
   update(data: Uint8Array | ByteString): this {
     if (typeof data === "string") {
@@ -76,12 +77,13 @@ export class Sha256 {
   /** Returns the hash. Only `reset` may follow. */
   digest(): Hash {
     const rest = this.pending.subarray(0, this.pendingSize);
-    return noble.bytesToHex(this.stream ? this.stream.update(rest).digest() : noble.sha256(rest));
+    if (this.stream) return noble.bytesToHex(this.stream.update(rest).digest());
+    return native.sha256?.(rest) ?? noble.bytesToHex(noble.sha256(rest));
   }
 
   /** Passes the pending bytes to the stream, and returns the stream. */
-  private flush(): { update(data: Uint8Array): unknown } {
-    this.stream ??= noble.sha256.create();
+  private flush(): HashStream {
+    this.stream ??= native.createSha256?.() ?? noble.sha256.create();
     this.stream.update(this.pending.subarray(0, this.pendingSize));
     this.pendingSize = 0;
     return this.stream;
@@ -98,12 +100,12 @@ export function startHash(): Sha256 {
 }
 
 export function sha256(data: Uint8Array | ByteString): Hash {
-  return startHash().update(data).digest();
+  return native.sha256?.(data) ?? startHash().update(data).digest();
 }
 
 /** Is like `sha256`, but faster for large values. */
 export async function hashValue(value: Uint8Array): Promise<Hash> {
-  const subtle = value.length >= NATIVE_BYTES && webCrypto();
+  const subtle = !native.sha256 && value.length >= NATIVE_BYTES && webCrypto();
   if (!subtle) return sha256(value);
   const digest = await subtle.digest("SHA-256", value as BufferSource);
   return noble.bytesToHex(new Uint8Array(digest));

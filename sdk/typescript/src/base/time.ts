@@ -33,11 +33,18 @@ export function toNanos(time: Time): bigint {
   return nanos;
 }
 
+// The entries of a page often share their second, and formatting a Date is slow.
+let lastSecond: { nanos?: bigint; text: string } = { text: "" };
+
 /** Formats nanoseconds since the epoch in UTC, by default with microseconds as the API does. */
 export function formatNanos(nanos: bigint, digits = 6): string {
   const fraction = ((nanos % 1_000_000_000n) + 1_000_000_000n) % 1_000_000_000n;
-  const seconds = new Date(Number((nanos - fraction) / 1_000_000n)).toISOString().slice(0, -4);
-  return `${seconds}${fraction.toString().padStart(9, "0").slice(0, digits)}Z`;
+  const whole = nanos - fraction;
+  if (lastSecond.nanos !== whole) {
+    const text = new Date(Number(whole / 1_000_000n)).toISOString().slice(0, -4);
+    lastSecond = { nanos: whole, text };
+  }
+  return `${lastSecond.text}${fraction.toString().padStart(9, "0").slice(0, digits)}Z`;
 }
 
 export function nowNanos(): bigint {

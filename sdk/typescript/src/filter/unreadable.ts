@@ -27,7 +27,7 @@ export class UnreadableValues {
   }
 
   /** Adds the counts of a page that a node has filtered. */
-  addPage(headers: Headers): void {
+  addPage(headers: Pick<Headers, "get">): void {
     this.add("time", Number(headers.get("x-scribe-unreadable-times")) || 0);
     this.add("path", Number(headers.get("x-scribe-unreadable-paths")) || 0);
   }

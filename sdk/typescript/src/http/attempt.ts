@@ -2,6 +2,7 @@
 
 import { ProtocolError, ServerError, isControlFlow } from "../errors.js";
 import type { Exchange } from "./exchange.js";
+import type { Reply } from "./fetch.js";
 import type { Attempt } from "./outcome.js";
 import { RedirectError } from "./redirect.js";
 
@@ -20,7 +21,7 @@ export function describeAttempt(exchange: Exchange, request: Sent, error: unknow
   // The reason of an abort can be any value, even the rejection of another call.
   if (exchange.signal.aborted) return { failure: "lost" };
 
-  const response: Response | undefined = exchange.response;
+  const response: Reply | undefined = exchange.response;
   if (!response) {
     if (error instanceof RedirectError)
       return { response: { status: error.status, code: "" }, wasRepeated: exchange.wasRepeated };

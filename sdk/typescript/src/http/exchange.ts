@@ -1,6 +1,7 @@
 import { abortable, chunksOf, onAbort } from "../base/async.js";
 import { type Bytes, concat } from "../base/bytes.js";
 import { ProtocolError, UnavailableError } from "../errors.js";
+import type { Reply } from "./fetch.js";
 import { describeFailure } from "./problem.js";
 import type { Instant } from "./resend.js";
 import type { Sendings } from "./sendings.js";
@@ -16,7 +17,7 @@ export const MAX_RESPONSE_BYTES = 512 << 20;
 
 /** One request to one endpoint, with its timeout and its response. It must be closed. */
 export class Exchange {
-  response!: Response;
+  response!: Reply;
   /** When the request was passed to `fetch`. */
   sentAt?: Instant;
   /** What `fetch` was seen to do with the request. It is set together with `sentAt`. */
@@ -62,17 +63,9 @@ export class Exchange {
 
   /** Reads the whole body within the timeout. */
   async bytes(limit = MAX_RESPONSE_BYTES): Promise<Bytes> {
-    const chunks: Bytes[] = [];
-    const reader = this.response.body?.getReader();
-    for (let size = 0; reader;) {
-      // The body from a caller's `fetch` may not observe the signal.
-      const { done, value } = await abortable(reader.read(), this.signal);
-      if (done) break;
-      chunks.push(value);
-      if ((size += value.length) > limit) throw this.tooLarge(limit);
-    }
+    const body = await (this.response.readAll?.(limit) ?? this.readStream(limit));
+    if (!body) throw this.tooLarge(limit);
     this.isComplete = true;
-    const body = chunks.length === 1 ? chunks[0] : concat(chunks);
     // Like the errors of `fetch`, this one is retried.
     if (isTruncated(this.response, body)) throw new Error("the response has ended early");
     this.checkBody?.(body);
@@ -134,6 +127,21 @@ export class Exchange {
     this.pause();
     this.unsubscribe();
     if (!this.isComplete) this.controller.abort();
+  }
+
+  /** Returns the body, or undefined if it exceeds `limit` bytes. */
+  private async readStream(limit: number): Promise<Bytes | undefined> {
+    const chunks: Bytes[] = [];
+    const reader = this.response.body?.getReader();
+    for (let size = 0; reader;) {
+      // The body from a caller's `fetch` may not observe the signal.
+      const { done, value } = await abortable(reader.read(), this.signal);
+      if (done) break;
+      chunks.push(value);
+      size += value.length;
+      if (size > limit) return undefined;
+    }
+    return chunks.length === 1 ? chunks[0] : concat(chunks);
   }
 
   private tooLarge(limit: number): ProtocolError {

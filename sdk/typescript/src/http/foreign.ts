@@ -5,9 +5,10 @@
 
 import { toExactText, toText } from "../base/bytes.js";
 import { ProtocolError } from "../errors.js";
+import type { Reply, ReplyHeaders } from "./fetch.js";
 
 /** Reports whether a response resembles one of a route. `body` is undefined until it has been read. */
-type Form = (headers: Headers, body?: Uint8Array) => boolean;
+type Form = (headers: ReplyHeaders, body?: Uint8Array) => boolean;
 
 const HASH_BYTES = 32;
 const TAB = 9;
@@ -29,7 +30,7 @@ function hasField(...names: string[]): Form {
 }
 
 /** Reports whether a response is neither text nor an image. */
-function isBinary(headers: Headers, body?: Uint8Array): boolean {
+function isBinary(headers: ReplyHeaders, body?: Uint8Array): boolean {
   if (/^(?:text\/html|image\/)/.test(headers.get("content-type") ?? "")) return false;
   if (!body || body.some((byte) => byte < TAB)) return true;
   // A tile of a few hashes often has no control character, but is practically never valid UTF-8.
@@ -71,7 +72,7 @@ const FORMS: [string, Form][] = [
  * Throws a ProtocolError if a success is not a ledger's response to a request. Without `body`, it
  * checks only the status and the headers.
  */
-export function checkForm(method: string, target: string, response: Response, body?: Uint8Array) {
+export function checkForm(method: string, target: string, response: Reply, body?: Uint8Array) {
   const [path] = target.split("?", 1);
   if (!response.ok || hasLedgerForm(method, path, response, body)) return;
   const type = JSON.stringify(response.headers.get("content-type")?.slice(0, 100) ?? "");
@@ -80,7 +81,7 @@ export function checkForm(method: string, target: string, response: Response, bo
   );
 }
 
-function hasLedgerForm(method: string, path: string, response: Response, body?: Uint8Array) {
+function hasLedgerForm(method: string, path: string, response: Reply, body?: Uint8Array) {
   const { status, headers } = response;
   if (status === 204) return path === "/v1/proof/access";
   if (headers.get("content-type")?.startsWith("application/vnd.scribe.")) return true;

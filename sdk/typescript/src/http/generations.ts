@@ -1,4 +1,5 @@
 import { parseUint } from "../base/fields.js";
+import type { Reply } from "./fetch.js";
 
 export const OUTDATED = "it is not known to belong to the cluster of the latest failover";
 
@@ -10,7 +11,7 @@ export class Generations {
   private readonly reported = new Map<string, bigint>();
   private newest = 0n;
 
-  observe(endpoint: string, { headers, ok }: Response): void {
+  observe(endpoint: string, { headers, ok }: Reply): void {
     const generation = parseUint(headers.get("x-scribe-generation") ?? "") ?? 0n;
     if (!generation && !ok && !headers.has("x-scribe-region")) return; // A proxy may have responded.
     this.reported.set(endpoint, generation);

@@ -14,6 +14,7 @@ import {
   VerificationError,
   messageOf,
 } from "../errors.js";
+import type { ReplyHeaders } from "./fetch.js";
 
 /** Error codes of Node.js that mean that the server has not received the request. */
 const NOT_CONNECTED = /^(?:ECONNREFUSED|ENOTFOUND|EAI_AGAIN|UND_ERR_CONNECT_TIMEOUT)$/;
@@ -31,7 +32,7 @@ const STATEMENTS: [RegExp, string[]][] = [
 ];
 
 /** Converts an error response, which may come from a proxy. */
-export function errorOfResponse(status: number, headers: Headers, body: string): ServerError {
+export function errorOfResponse(status: number, headers: ReplyHeaders, body: string): ServerError {
   // A proxy that compresses makes the tag weak.
   const tag = headers.get("etag")?.replace(/^W\/|"/g, "");
   const seq = parseUint(headers.get("x-scribe-seq") ?? tag ?? "");

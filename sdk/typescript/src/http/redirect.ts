@@ -1,7 +1,7 @@
 // The API never redirects, and a redirect could send a write and its access key anywhere.
 
 import { isControlFlow, messageOf } from "../errors.js";
-import type { Fetch } from "./fetch.js";
+import type { Reply, Send } from "./fetch.js";
 
 const REDIRECTS = [301, 302, 303, 307, 308];
 
@@ -13,7 +13,7 @@ export class RedirectError extends Error {
 }
 
 /** Sends a request, and fails if the response is a redirect. */
-export async function fetchWithoutRedirects(send: Fetch, url: string, init: RequestInit) {
+export async function fetchWithoutRedirects(send: Send, url: string, init: RequestInit) {
   const response = await sendUnfollowed(send, url, init);
   // A browser hides the status of a redirect, and a custom fetch may have followed it.
   const isRedirect =
@@ -26,7 +26,7 @@ export async function fetchWithoutRedirects(send: Fetch, url: string, init: Requ
 }
 
 /** Prefers the mode "manual", because Cloudflare Workers reject the mode "error". */
-async function sendUnfollowed(send: Fetch, url: string, init: RequestInit): Promise<Response> {
+async function sendUnfollowed(send: Send, url: string, init: RequestInit): Promise<Reply> {
   const stream = init.body as Partial<ReadableStream> | undefined;
   if (stream?.getReader) {
     try {

@@ -1,7 +1,7 @@
 // Observes how often `fetch` sends the request of one attempt. A caller's `fetch` or a global
 // dispatcher may retry by itself, and its last error then says nothing about its earlier requests.
 //
-// In Node.js, undici publishes every request on its diagnostics channels, and `tlsFetch` reports
+// In Node.js, undici publishes every request on its diagnostics channels, and nodehttp.ts reports
 // its own. A header identifies the attempt, because an asynchronous context does not survive
 // undici's queues.
 

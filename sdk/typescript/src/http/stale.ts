@@ -1,6 +1,7 @@
 import { parseUint } from "../base/fields.js";
 import { RollbackError, VerificationError, hasCode, isNotFound } from "../errors.js";
 import type { Exchange } from "./exchange.js";
+import type { Reply } from "./fetch.js";
 import { withQuery } from "./url.js";
 
 /** Lets any member serve the requests of a call from its own state. */
@@ -28,13 +29,13 @@ export function linearizable<Context extends { stale?: Staleness }>(context: Con
 }
 
 /** Returns the number of entries that a server which may lag says it has. */
-function reportedSize({ headers }: Response): bigint | undefined {
+function reportedSize({ headers }: Reply): bigint | undefined {
   const applied = parseUint(headers.get("x-scribe-applied") ?? "");
   return applied === undefined ? undefined : applied + 1n;
 }
 
 /** Reports whether an archive reader has served a linearizable read. A node states no size then. */
-export function isFromArchive(path: string, response: Response): boolean {
+export function isFromArchive(path: string, response: Reply): boolean {
   return !path.includes("consistency=") && reportedSize(response) !== undefined;
 }
 
@@ -43,7 +44,7 @@ export function isFromArchive(path: string, response: Response): boolean {
  * reader can. Its true response may contradict what another server has proven, and so must not reach
  * that comparison.
  */
-export function checkNotBehind(response: Response, pinned: bigint): void {
+export function checkNotBehind(response: Reply, pinned: bigint): void {
   const size = reportedSize(response);
   const describesState = response.ok || [404, 410].includes(response.status);
   if (!describesState || size === undefined || size >= pinned) return;

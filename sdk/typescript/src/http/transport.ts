@@ -16,8 +16,9 @@ import {
 } from "../errors.js";
 import { describeAttempt } from "./attempt.js";
 import { type AccessKeySource, Credentials, type Presented } from "./credentials.js";
+import { chooseSend } from "./direct.js";
 import { Exchange } from "./exchange.js";
-import type { Fetch } from "./fetch.js";
+import type { Fetch, Reply } from "./fetch.js";
 import { checkForm } from "./foreign.js";
 import { Generations, OUTDATED } from "./generations.js";
 import { type Attempt, type Decision, decide } from "./outcome.js";
@@ -49,7 +50,7 @@ export interface TransportOptions {
   attempts?: number;
   /** Limits one attempt, or the wait for each chunk of a stream. The default is one minute. */
   timeoutMs?: number;
-  /** Replaces the global `fetch`, for example with `tlsFetch` from `scribe-ledger/node`. */
+  /** Sends the requests, for example with `tlsFetch` from `scribe-ledger/node`. */
   fetch?: Fetch;
   /**
    * Receives advice if the text of a query suggests a mistake. Each page may repeat it. It also
@@ -173,11 +174,7 @@ export class Transport {
   private readonly attempts: number;
   private readonly timeoutMs: number;
   private readonly callerFetch?: Fetch;
-  private readonly fetch: (
-    exchange: Exchange,
-    path: string,
-    init: RequestInit,
-  ) => Promise<Response>;
+  private readonly fetch: (exchange: Exchange, path: string, init: RequestInit) => Promise<Reply>;
   readonly generations = new Generations();
   readonly onHint?: (text: string) => void;
   readonly notifier = new Notifier();
@@ -203,7 +200,7 @@ export class Transport {
     this.onHint = options.onHint;
     this.callerFetch = send;
     this.fetch = async ({ endpoint, signal }, path, init) => {
-      const response = await fetchWithoutRedirects(send ?? fetch, endpoint + path, {
+      const response = await fetchWithoutRedirects(chooseSend(send), endpoint + path, {
         ...FETCH_DEFAULTS,
         ...init,
         signal,

@@ -8,6 +8,7 @@
 // A proxy removes the length if it compresses, so the other routes ask it not to.
 
 import { toText } from "../base/bytes.js";
+import type { Reply } from "./fetch.js";
 
 const NEWLINE = 10;
 
@@ -31,7 +32,7 @@ export function isCompressible(path: string): boolean {
 }
 
 /** Reports whether a body that `fetch` has delivered as complete is only a part of the response. */
-export function isTruncated({ ok, url, headers }: Response, body: Uint8Array): boolean {
+export function isTruncated({ ok, url, headers }: Reply, body: Uint8Array): boolean {
   const closesConnection = headers.get("connection")?.toLowerCase() === "close";
   const mayBeHttp2 = /^https:/.test(url) && !headers.has("transfer-encoding");
   const hasUncheckedEnd = (closesConnection || mayBeHttp2) && !headers.has("content-length");

@@ -1,5 +1,6 @@
 import { Mutex } from "../base/async.js";
 import { Exchange } from "./exchange.js";
+import type { Reply } from "./fetch.js";
 
 /** How long a request waits before its endpoint is probed, and the timeout of that probe. */
 const PROBE_MS = 1000;
@@ -18,7 +19,7 @@ export class Watchdog {
 
   constructor(
     private readonly endpoints: readonly string[],
-    private readonly getLivez: (probe: Exchange) => Promise<Response>,
+    private readonly getLivez: (probe: Exchange) => Promise<Reply>,
   ) {}
 
   /**

@@ -1,14 +1,11 @@
 import { X509Certificate, createPrivateKey } from "node:crypto";
 import { readFileSync } from "node:fs";
-import type { IncomingMessage } from "node:http";
-import { Agent, request } from "node:https";
-import { Readable, pipeline } from "node:stream";
-import { type TLSSocket, createSecureContext } from "node:tls";
-import { chunksOf, streamOf } from "../base/async.js";
 import { type Data, decodeFile } from "../base/bytes.js";
 import { checkArgument } from "../errors.js";
+import { chooseSend, globalDispatcher, shortcuts } from "../http/direct.js";
 import type { Fetch } from "../http/fetch.js";
-import { ATTEMPT_HEADER, findSendings } from "../http/sendings.js";
+import { type Agent, createAgent, sendWith } from "../http/nodehttp.js";
+import type { NodeReply } from "../http/nodereply.js";
 import { checkOptions } from "../options.js";
 import { reloading } from "./reload.js";
 
@@ -34,8 +31,8 @@ interface Pool {
 
 const PEMS = ["ca", "cert", "key"] as const;
 
-/** An idle connection is closed before a node would close it, which could race with a request. */
-const IDLE_MS = 4000;
+/** A `Response` with one of these statuses must have no body. */
+const BODILESS_STATUSES = [204, 205, 304];
 
 /** Returns a value for the option `fetch` that uses a private CA or a client certificate. */
 export function tlsFetch(options: TlsOptions): Fetch {
@@ -48,8 +45,12 @@ export function tlsFetch(options: TlsOptions): Fetch {
     ? "tlsFetch cannot use its files"
     : "tlsFetch needs the contents of PEM files, or their paths as caFile, certFile and keyFile";
   const reload = reloading<Pool>(failure, (previous) => loadPool(options, previous));
+  const sendSecurely = (url: string, init: RequestInit) => sendWith(reload(false).agent, url, init);
   const send: Fetch = (url, init) =>
-    url.startsWith("https:") ? sendWith(reload(false).agent, url, init) : fetch(url, init);
+    url.startsWith("https:") ? sendSecurely(url, init).then(toResponse) : fetch(url, init);
+  shortcuts.set(send, (url, init) =>
+    url.startsWith("https:") ? sendSecurely(url, init) : chooseSend()(url, init),
+  );
   if (hasFiles) send.reload = (wasRejected) => reload(wasRejected).agent;
   return Object.defineProperty(send, "certificateName", {
     enumerable: true,
@@ -74,63 +75,31 @@ function loadPool(options: TlsOptions, previous?: Pool): Pool {
     certificate?.checkPrivateKey(createPrivateKey(key ?? "")) ?? true,
     "the key does not match the certificate",
   );
-  const secureContext = createSecureContext({ ca, cert, key });
-  const agent = new Agent({ keepAlive: true, timeout: IDLE_MS, secureContext });
+  // An import would load TLS in every program that uses this entry.
+  const secureContext = process.getBuiltinModule("node:tls").createSecureContext({ ca, cert, key });
+  const agent = createAgent("https", { secureContext, proxyEnv: findProxyEnv() });
   return { pems, agent, certificateName: /^CN=(.*)$/m.exec(certificate?.subject ?? "")?.[1] };
 }
 
 /**
- * Hides the code of a malformed TLS record that has arrived after the handshake. That code would
- * suggest a failed handshake, although the server may have received the request.
+ * Returns the variables of the proxy that Node.js is set to use, if any. A proxy that only the
+ * global `fetch` can reach causes a warning.
  */
-function explainBrokenStream(error: NodeJS.ErrnoException, socket: TLSSocket | null): Error {
-  const isMalformed = /^ERR_SSL_(?:WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG)$/.test(
-    error.code ?? "",
-  );
-  return isMalformed && socket?.authorized
-    ? new Error(`the TLS stream is broken: ${error.message.trim()}`)
-    : error;
+function findProxyEnv(): object | undefined {
+  const { globalAgent } = process.getBuiltinModule("node:https");
+  const proxyEnv = globalAgent.options?.proxyEnv;
+  if (!proxyEnv && globalDispatcher()?.constructor.name.includes("Proxy"))
+    process.emitWarning(
+      "scribe-ledger: tlsFetch does not use the proxy of undici's global dispatcher; set NODE_USE_ENV_PROXY=1, or pass a fetch of your own",
+    );
+  return proxyEnv;
 }
 
-async function sendWith(
-  agent: Agent,
-  url: string,
-  { method, headers, body, signal }: RequestInit,
-): Promise<Response> {
-  const incoming = await new Promise<IncomingMessage>((resolve, reject) => {
-    const options = {
-      agent,
-      method,
-      headers: headers as Record<string, string>,
-      signal: signal ?? undefined,
-    };
-    const outgoing = request(url, options, resolve);
-    const sendings = findSendings(options.headers?.[ATTEMPT_HEADER]);
-    sendings?.recordStart(outgoing);
-    outgoing.on("error", (cause) => {
-      const error = explainBrokenStream(cause, outgoing.socket as TLSSocket | null);
-      sendings?.recordFailure(outgoing, error);
-      reject(error);
-    });
-    if (body instanceof ReadableStream)
-      pipeline(
-        Readable.from(chunksOf(body as ReadableStream<Uint8Array>), { objectMode: false }),
-        outgoing,
-        () => undefined,
-      );
-    else outgoing.end(body);
-  });
-  const { statusCode: status, headersDistinct } = incoming;
-  const received = Object.entries(headersDistinct).map(([name, values = []]): [string, string] => [
-    name,
-    values.join(", "),
-  ]);
-  if (status === 204) {
-    incoming.resume(); // A Response with this status must have no body.
-    return new Response(null, { status, headers: received });
-  }
-  const stream = streamOf(incoming[Symbol.asyncIterator]() as AsyncIterator<Uint8Array>, () =>
-    incoming.destroy(),
-  );
-  return new Response(stream, { status, headers: received });
+function toResponse(reply: NodeReply): Response {
+  const { status, body } = reply;
+  const headers = reply.headers.entries();
+  if (!BODILESS_STATUSES.includes(status)) return new Response(body, { status, headers });
+
+  reply.discard();
+  return new Response(null, { status, headers });
 }

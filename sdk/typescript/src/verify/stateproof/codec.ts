@@ -188,7 +188,9 @@ export class Decoder {
   list<T>(read: () => T, minBytes?: number): T[] {
     const length = this.number();
     check(length <= (minBytes ? this.remaining / minBytes : MAX_SMALL_ITEMS), MALFORMED);
-    return Array.from({ length }, read);
+    const items: T[] = [];
+    while (items.length < length) items.push(read());
+    return items;
   }
 
   hashes(): Hash[] {
