@@ -118,9 +118,9 @@ test.each(MANAGERS)("$name installs a verifying client", async (manager) => {
 
   // An upgrade replaces the copy. A manager that kept the old code would keep its faults.
   await shell(copyLine, project, env);
-  const index = join(project, "third_party/scribe-ledger/dist/index.js");
-  appendFileSync(index, 'console.log("upgraded");\n');
-  appendFileSync(join(dirname(index), "cjs/index.js"), 'console.log("upgraded");\n');
+  const dist = join(project, "third_party/scribe-ledger/dist");
+  for (const build of ["bundle", "cjs"])
+    appendFileSync(join(dist, build, "index.js"), 'console.log("upgraded");\n');
   await shell(`${command} install ${name === "Yarn 1" ? "--force" : ""}`, project, env);
   expect((await shell(`${runner} main.mjs`, project, env)).stdout).toContain("upgraded\n");
 });
