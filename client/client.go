@@ -94,7 +94,8 @@ type Options struct {
 	//
 	// The Retry-After of a 429 response is honoured in full and does not consume a round, provided
 	// that the wait ends before the context's deadline. Without a deadline, such waits may total up
-	// to AttemptTimeout.
+	// to AttemptTimeout. The same limits apply to the waits for a write's missing proof, and for the
+	// first checkpoint of a new ledger.
 	MinBackoff, MaxBackoff time.Duration
 	// MaxResponseBytes limits a response that is held in memory. The default is 512 MiB, because a
 	// page with one 64 MiB value can take 384 MiB.
@@ -107,12 +108,17 @@ type Options struct {
 	Pin tlog.Checkpoint
 	// Verifiers are the ledger's C2SP verifier keys (origin+hash+base64), obtained from its
 	// operator. If set, every read fetches a proof, and fails unless the proof is valid and one of
-	// these keys signed its checkpoint. By default, reads are not verified.
+	// these keys signed its checkpoint. So does every write. By default, nothing is verified.
 	Verifiers []string
 	// VerifierFiles names files with further Verifiers, as printed by scribe checkpoint
 	// --verifier-key. The client rereads them, and StateFile, when it meets an untrusted checkpoint.
 	// It keeps the previous keys while a file is missing or invalid, and never returns to a retired key.
 	VerifierFiles []string
+	// UnprovenWrites makes a client with verifier keys prove a write only if the call asks for that. By
+	// default, it proves every put, delete, add, batch and transaction, and checks an endpoint's
+	// checkpoint before the first of them. Without proofs, writes succeed while no member can sign, but
+	// so do writes to another ledger.
+	UnprovenWrites bool
 	// StateFile names a file that keeps the pin, the verifier keys and their expiry between runs.
 	// It is created if needed, and updated durably before a call returns a result under a new
 	// checkpoint. Processes can share it, also with scribe's --state. If Verifiers is empty, the
@@ -218,6 +224,7 @@ func New(endpoints []string, opts Options) (*Client, error) {
 		}
 		c.endpoints = append(c.endpoints, base)
 	}
+	c.suspectEndpoints()
 	c.routing.table = route.NewTable(len(c.endpoints), slices.Clone(opts.Regions))
 	c.routing.ahead.Store(len(c.endpoints) > 1 && (opts.Measure || len(opts.Regions) > 0))
 	if err := errors.Join(c.useKey(), c.initTrust(), c.KeepAnswers(opts.AnswerLog)); err != nil {

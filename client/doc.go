@@ -202,7 +202,8 @@
 //
 // While no node can sign, a call that needs a new signature fails with an [Error] that has
 // [CodeNoSigner]. The ledger is then unavailable for that call, and [Refused] reports false. A
-// write still succeeds, and its receipt says why it has no proof.
+// write is applied, but fails with [ErrUnproven] if its proof is still missing at its deadline.
+// Options.UnprovenWrites makes writes independent of the signer.
 //
 // Without verifier keys, Get trusts the server. Verify performs every check except the signature
 // check: it trusts the first checkpoint that the server sends, and checks later ones against the
@@ -264,8 +265,9 @@
 // entries. [Client.AcceptLoss] continues without them.
 //
 // A client that rejects a checkpoint rereads Options.VerifierFiles and Options.StateFile, and so
-// continues once the operator has replaced the key and accepted the loss there. Until an endpoint
-// presents a trusted checkpoint, proven writes fail with [ErrNoTrustedEndpoint].
+// continues once the operator has replaced the key and accepted the loss there. An endpoint gets
+// no proven write before it has presented a trusted checkpoint. If none does, the write fails with a
+// [NoTrustedEndpointError], which matches [ErrNoTrustedEndpoint].
 //
 // # Concurrency
 //

@@ -182,7 +182,7 @@ func IsCode(err error, codes ...Code) bool {
 // retry the write with the same IdempotencyKey until RepeatUntil, because the write is applied at most
 // once while the ledger remembers the key.
 type OutcomeUnknownError struct {
-	IdempotencyKey string // empty for admin changes and for a Writer, which can be retried unchanged
+	IdempotencyKey string // empty for admin changes and for a Writer's flush, which can be retried unchanged
 	Err            error  // the error of the last attempt
 	// RepeatUntil is when the ledger may forget IdempotencyKey: [GeneratedKeyRetention] or more after the
 	// first attempt if the client has generated the key, and otherwise 24 hours after it. That assumes the
@@ -198,6 +198,8 @@ func (e *OutcomeUnknownError) Error() string {
 	case e.isForgotten:
 		return fmt.Sprintf("the write may or may not have been applied, and the ledger may have forgotten its "+
 			"idempotency key; look for the write in the ledger before you repeat it: %v", e.Err)
+	case e.IdempotencyKey != "" && errors.Is(e.Err, ErrUnproven):
+		return fmt.Sprintf("%v; only a repeat with Idempotency-Key %s is safe", e.Err, e.IdempotencyKey)
 	case e.IdempotencyKey == "":
 		return fmt.Sprintf("the change may or may not have been made: %v", e.Err)
 	}

@@ -80,7 +80,9 @@ type PutOptions struct {
 	ContentType    string
 	If             Condition
 	IdempotencyKey string // 1 to 64 bytes without the spaces and tabs around it; random if empty
-	Prove          bool   // wait up to about a second for a signed checkpoint, and fill Receipt.Proof
+	// Prove asks for Receipt.Proof from a client without verifier keys, or with Options.UnprovenWrites.
+	// Any other client proves every write.
+	Prove bool
 	// Subject, if set, names the person whom the value is about. The node encrypts the value under
 	// that subject's key, and [Client.Erase] destroys the key. The name has at most 255 bytes of
 	// UTF-8, and ContentType then has at most 114 bytes. Without a Subject, the value inherits the
@@ -106,10 +108,10 @@ type Receipt struct {
 	// Principal is the name of the access key that wrote the entry, and is part of the record. It
 	// is empty in an unprotected ledger.
 	Principal string
-	// Proof is the entry's portable proof, if requested. If it is empty, Unproven gives the reason.
-	// The entry is durable either way, and Verify can prove it later.
+	// Proof is the portable proof of a proven put or delete, except from a Writer. If a client without
+	// verifier keys has asked for it in vain, Unproven gives the reason, and Verify can prove it later.
 	Proof, Unproven string
-	// Proven is set if the client has verified Proof. Its guarantee is Current if the write has a
+	// Proven is set if the client has proven the write. Its guarantee is Current if the write has a
 	// condition, and that condition is proven to have held.
 	Proven Proven
 	// Repeated indicates that the client, which has verifier keys, knew of the entry before it sent
@@ -132,7 +134,8 @@ type Receipt struct {
 // key was applied, possibly by an earlier call; [Client.Outcome] returns its entries.
 //
 // With Options.Verifiers, the receipt must match the request and be newer than every entry that the
-// client knew of, and a failed condition is proven. Only o.Prove proves that the write was applied.
+// client knew of, and the write or its failed condition is proven. While the proof is missing, Put
+// repeats the write until its deadline, and then fails with [ErrUnproven]. See Options.UnprovenWrites.
 // A write with a subject is always read back, and proven to be encrypted for that subject.
 func (c *Client) Put(ctx context.Context, key string, value []byte, o PutOptions) (Receipt, error) {
 	if value == nil {

@@ -94,7 +94,7 @@ func (w *writeCall) send(ctx context.Context, r call, key string, isEligible boo
 
 	for cancellations := 0; ; cancellations++ {
 		attempt := r // A list may still be reading the previous one.
-		attempt.countsRejections, attempt.rejections = r.upload == nil || r.upload.section != nil, w.rejections
+		attempt.countsRejections, attempt.rejections = r.isRepeatable(), w.rejections
 		result := w.c.shareWrite(ctx, &attempt, key, isEligible && w.rejections == 0 && !r.isResend)
 		e := finalRejection(result.err)
 		if e == nil {

@@ -42,11 +42,11 @@ type BatchReceipt struct {
 	LastSeq  uint64
 	Count    uint64
 	Time     time.Time
-	Proven   Proven   // as in Receipt; set only by BatchProven and TxOptions.Prove
+	Proven   Proven   // as in Receipt
 	Repeated bool     // as in Receipt
 	Replayed bool     // as in Receipt
 	Balances Balances // one per add
-	// Committed is set by BatchProven if the batch has adds, and their records commit to this request
+	// Committed is set if a proven batch has adds, and their records commit to this request
 	// and its idempotency key. Otherwise the proof could be that of another, equal payment. Records
 	// from before feature level 7 have no commitment, nor do those of a client that does not ask for
 	// one. Such a receipt is Repeated.
@@ -133,13 +133,15 @@ func shorterForm(s string) (text, b64 *string) {
 // Batch appends all operations atomically. If idempotencyKey is empty, a random one is used. Errors
 // are as for Put, and Error.OpIndex identifies the operation that failed. The server accepts
 // requests of up to 64 MiB; encoding can make keys and values up to a third longer.
+//
+// With Options.Verifiers, it proves that the ledger has appended the operations, and that the balance
+// of each add is the key's preceding version plus the amount. If the proof fails, the outcome is unknown.
 func (c *Client) Batch(ctx context.Context, ops []BatchOp, idempotencyKey string) (BatchReceipt, error) {
-	return c.callBatch(ctx, ops, idempotencyKey, "", false)
+	return c.callBatch(ctx, ops, idempotencyKey, "", c.provesWrite(false))
 }
 
-// BatchProven is like Batch, but also proves that the ledger has appended the operations, and that
-// the balance of each add is the key's preceding version plus the amount. It requires
-// Options.Verifiers. If the proof fails, the outcome is unknown.
+// BatchProven is like Batch, but requires Options.Verifiers, and proves the batch even with
+// Options.UnprovenWrites.
 func (c *Client) BatchProven(ctx context.Context, ops []BatchOp, idempotencyKey string) (BatchReceipt, error) {
 	return c.BatchProvenAfter(ctx, "", ops, idempotencyKey)
 }
@@ -170,10 +172,29 @@ func (wc *writeChecker) writeBatch(ctx context.Context, attempts *writeCall, ops
 		out, _, err = attempts.sendBatchInAnyForm(ctx, ops, proveNothing)
 		return out, err
 	}
-	return wc.writePendingBatch(ctx, attempts, wc.own.beginWrite(attempts.key, !attempts.isGenerated), ops, prove)
+	if prove {
+		if err := wc.via.d.clearFirstEndpoint(ctx); err != nil {
+			return BatchReceipt{}, err
+		}
+	}
+
+	w := wc.own.beginWrite(attempts.key, !attempts.isGenerated)
+	out, err = wc.writePendingBatch(ctx, attempts, w, ops, prove)
+
+	isReplayed := out.Replayed // A repeat is always one.
+	err = wc.repeatUntilProven(ctx, attempts.key, err, func() (err error) {
+		out, err = wc.writePendingBatch(ctx, attempts, w, ops, prove)
+		return err
+	})
+	if err != nil {
+		return BatchReceipt{}, err
+	}
+
+	out.Replayed = isReplayed
+	return out, nil
 }
 
-// writePendingBatch is writeBatch for a client with verifier keys, and a write that may have been sent before.
+// writePendingBatch sends and checks a batch that may have been sent before. It does not wait for a missing proof.
 func (wc *writeChecker) writePendingBatch(
 	ctx context.Context, attempts *writeCall, w pendingWrite, ops []BatchOp, prove bool,
 ) (out BatchReceipt, _ error) {
@@ -189,7 +210,8 @@ func (wc *writeChecker) writePendingBatch(
 	return wc.acceptBatch(ctx, w, requested, out, proofs, prove)
 }
 
-// acceptBatch checks the receipt of a batch, and returns it with what was proven.
+// acceptBatch checks the receipt of a batch, and returns it with what was proven. After an error, only
+// Replayed is valid.
 func (wc *writeChecker) acceptBatch(
 	ctx context.Context, w pendingWrite, requested []requestedOp, out BatchReceipt, proofs *writeProofs, prove bool,
 ) (_ BatchReceipt, err error) {
@@ -209,7 +231,11 @@ func (wc *writeChecker) acceptBatch(
 		}
 	}
 	if err != nil {
-		return BatchReceipt{}, wc.own.unknownOutcome(w, proofRequestError("proving the batch", err))
+		err = proofRequestError("proving the batch", err)
+		if prove {
+			err = markUnproven(err)
+		}
+		return BatchReceipt{Replayed: out.Replayed}, wc.own.unknownOutcome(w, err)
 	}
 	wc.own.recordWrite(withoutChecks(requested), out.FirstSeq, out.Time)
 	return out, nil

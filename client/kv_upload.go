@@ -21,8 +21,8 @@ const largestValue = 64 << 20
 // limits the whole upload, but cannot interrupt a Read.
 //
 // A reader that implements ReadAt and Seek, such as a file, is retried like any write. Other
-// readers are retried only if nothing has been read yet. With o.Prove, the value is held in memory
-// so that it can be checked against the proof.
+// readers are retried only if nothing has been read yet. With o.Prove, the value is held in memory,
+// so any reader is retried. A write that is proven by default is streamed.
 func (c *Client) PutReader(ctx context.Context, key string, value io.Reader, o PutOptions) (Receipt, error) {
 	if o.Prove {
 		data, err := io.ReadAll(io.LimitReader(value, largestValue+1))

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -115,9 +116,14 @@ func TestReceiptWithProof(t *testing.T) {
 	}
 	f.tamper = nil
 	f.signer.keys = nil
-	if r, err := c.Put(ctx, "new", nil, PutOptions{Prove: true}); err != nil || r.Proof != "" || r.Unproven == "" {
-		t.Errorf("%+v, %v", r, err)
+	c.opts.Sleep = func(context.Context, time.Duration) error { return nil }
+	if _, err := c.Put(ctx, "new", nil, PutOptions{}); !errors.Is(err, ErrUnproven) || !strings.Contains(err.Error(), "nobody can sign") {
+		t.Errorf("without a signer: %v", err)
 	}
+	if r, err := f.client(Options{}).Put(ctx, "new", nil, PutOptions{Prove: true}); err != nil || r.Proof != "" || r.Unproven == "" {
+		t.Errorf("without a verifier key: %+v, %v", r, err)
+	}
+	c.opts.UnprovenWrites = true
 	if r, err := c.Put(ctx, "new", nil, PutOptions{}); err != nil || r.Proof != "" || r.Unproven != "" {
 		t.Errorf("%+v, %v", r, err)
 	}

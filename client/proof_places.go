@@ -15,12 +15,16 @@ const maxPlaceGap = 64
 
 // provePlaces proves the newest version of each key among its first Before entries, or in the current state
 // if Before is 0. The result has nil for a key without a version.
-func (wc *writeChecker) provePlaces(ctx context.Context, via sender, places []stateproof.KeyAt) (map[stateproof.KeyAt]*tlog.Record, error) {
+// isSigned indicates that it rests on signed answers.
+func (wc *writeChecker) provePlaces(
+	ctx context.Context, via sender, places []stateproof.KeyAt,
+) (_ map[stateproof.KeyAt]*tlog.Record, isSigned bool, _ error) {
 	places = slices.Compact(slices.SortedFunc(slices.Values(places), func(a, b stateproof.KeyAt) int {
 		return cmp.Or(cmp.Compare(a.Before, b.Before), cmp.Compare(a.Key, b.Key))
 	}))
 	records := make([]*tlog.Record, len(places))
 	err := wc.chooser.plan(via, readKey, atSeq).run(ctx, func(choice proofChoice) error {
+		isSigned = choice.proof == signedAnswer
 		switch choice.proof {
 		case signedAnswer:
 			return wc.askPlaces(ctx, via, choice, places, records)
@@ -37,13 +41,13 @@ func (wc *writeChecker) provePlaces(ctx context.Context, via sender, places []st
 		})
 	})
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	found := make(map[stateproof.KeyAt]*tlog.Record, len(places))
 	for i, place := range places {
 		found[place] = records[i]
 	}
-	return found, nil
+	return found, isSigned, nil
 }
 
 func keysOfPlaces(places []stateproof.KeyAt) []string {

@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -184,7 +185,7 @@ func (c *Client) writeOne(ctx context.Context, r *call, request BatchOp, idempot
 		return Receipt{}, err
 	}
 	r.key = attempts.key
-	out, err := c.writes.writeOne(ctx, attempts, r, request, prove)
+	out, err := c.writes.writeOne(ctx, attempts, r, request, c.provesWrite(prove))
 	return out, attempts.end(attempts.settleMismatch(err))
 }
 
@@ -198,6 +199,12 @@ func (wc *writeChecker) writeOne(
 		sent := attempts.send(ctx, *r, request.Key, !prove)
 		return sent.receipt, sent.err
 	}
+	if prove {
+		if err := wc.via.d.clearFirstEndpoint(ctx); err != nil {
+			return Receipt{}, err
+		}
+	}
+
 	request.ContentType = inHeader(request.ContentType)
 	w, ops := wc.own.beginWrite(r.key, !attempts.isGenerated), []requestedOp{newRequestedOp(&request)}
 	if r.upload != nil {
@@ -205,30 +212,84 @@ func (wc *writeChecker) writeOne(
 	}
 	r.proofs = wc.modeFor(ctx, ops, prove && ops[0].dependsOnKey()) // The portable proof shows the entry.
 	r.isProven = prove || request.Subject != ""
-	var proofs *writeProofs
-	if err := wc.sendChecked(ctx, w, ops, r.upload == nil || r.upload.section != nil, func() error {
-		sent := attempts.send(ctx, *r, request.Key, true)
-		out, proofs = sent.receipt, sent.proofs
-		return sent.err
-	}); err != nil {
+
+	proofs, err := wc.sendOne(ctx, attempts, w, r, request.Key, ops, &out)
+	if err != nil {
 		return Receipt{}, err
 	}
+	err = wc.acceptOne(ctx, w, ops, &out, proofs, prove)
+
+	isReplayed := out.Replayed // A repeat is always one.
+	err = wc.repeatUntilProven(ctx, r.key, err, func() (err error) {
+		if r.isRepeatable() {
+			proofs, err = wc.sendOne(ctx, attempts, w, r, request.Key, ops, &out)
+		} else {
+			out.Proof, err = wc.fetchPortable(ctx, request.Key, out.Seq)
+		}
+		if err != nil {
+			return err
+		}
+		return wc.acceptOne(ctx, w, ops, &out, proofs, prove)
+	})
+	if err != nil {
+		return Receipt{}, wc.own.unknownOutcome(w, err)
+	}
+
+	out.Replayed = isReplayed
+	wc.own.recordWrite(ops, out.Seq, out.Time)
+	return out, nil
+}
+
+// isRepeatable reports whether the body of r can be sent twice.
+func (r *call) isRepeatable() bool { return r.upload == nil || r.upload.section != nil }
+
+// sendOne sends a put or delete, which is the only element of ops, and sets out to its unchecked receipt.
+func (wc *writeChecker) sendOne(
+	ctx context.Context, attempts *writeCall, w pendingWrite, r *call, key string, ops []requestedOp, out *Receipt,
+) (proofs *writeProofs, _ error) {
+	if err := wc.sendChecked(ctx, w, ops, r.isRepeatable(), func() error {
+		sent := attempts.send(ctx, *r, key, true)
+		*out, proofs = sent.receipt, sent.proofs
+		return sent.err
+	}); err != nil {
+		return nil, err
+	}
+
 	if r.upload != nil {
 		var whole bool
-		if ops[0].record.ValueSize, ops[0].record.ValueHash, whole = r.upload.sentValue(); !whole {
+		ops[0].record.ValueSize, ops[0].record.ValueHash, whole = r.upload.sentValue()
+		if !whole {
 			// The receipt could match the part that was sent, and confirm a truncated value.
-			return Receipt{}, wc.own.unknownOutcome(w, invalidProof("value", "the receipt arrived before the whole value was sent"))
+			return nil, wc.own.unknownOutcome(w, invalidProof("value", "the receipt arrived before the whole value was sent"))
 		}
 	}
 	ops[0].isInherited = ops[0].canInherit && out.Encrypted
-	if err := wc.checkWrite(ctx, w, ops, &out, proofs); err != nil {
-		return Receipt{}, wc.own.unknownOutcome(w, proofRequestError("proving the write", err))
+	return proofs, nil
+}
+
+// acceptOne is checkWrite, and with prove also requires a proof.
+func (wc *writeChecker) acceptOne(
+	ctx context.Context, w pendingWrite, ops []requestedOp, out *Receipt, proofs *writeProofs, prove bool,
+) error {
+	err := proofRequestError("proving the write", wc.checkWrite(ctx, w, ops, out, proofs))
+	if !prove {
+		return err
 	}
-	if prove && out.Proof == "" && out.Unproven == "" {
-		out.Unproven = "the server sent no proof"
+
+	if err == nil && out.Proof == "" {
+		wc.own.forgetReceipt(out.Seq, out.Repeated)
+		return fmt.Errorf("%w: entry %d has no proof: %q", ErrUnproven, out.Seq, cmp.Or(out.Unproven, "the server sent none"))
 	}
-	wc.own.recordWrite(ops, out.Seq, out.Time)
-	return out, nil
+	return markUnproven(err)
+}
+
+// fetchPortable returns the portable proof of an entry.
+func (wc *writeChecker) fetchPortable(ctx context.Context, key string, seq uint64) (string, error) {
+	e, err := wc.inclusion.proveClaim(ctx, wc.via, Claim{Key: key, Seq: &seq}, Consistency{})
+	if err != nil {
+		return "", proofRequestError("proving the write", err)
+	}
+	return e.Portable()
 }
 
 // checkWrite checks the receipt of a put or delete, which is the only element of ops, and any proof in it.

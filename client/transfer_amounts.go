@@ -148,5 +148,6 @@ func (c *Client) readAmounts(ctx context.Context, checks []*amountCheck) (map[st
 			places = append(places, stateproof.KeyAt{Key: e.Key, Before: k.firstSeq})
 		}
 	}
-	return c.writes.provePlaces(ctx, via, places)
+	records, _, err := c.writes.provePlaces(ctx, via, places)
+	return records, err
 }

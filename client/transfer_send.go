@@ -155,7 +155,7 @@ func (l *transferList) dropUnjustified(ctx context.Context, places map[*listedTr
 	if !l.c.verifiesReads() || wc.planConditions().settlesForInclusion() {
 		return nil
 	}
-	states, err := wc.provePlaces(ctx, wc.via, slices.Collect(maps.Values(places)))
+	states, _, err := wc.provePlaces(ctx, wc.via, slices.Collect(maps.Values(places)))
 	if err != nil {
 		return proofRequestError("proving the rejections of a list", err)
 	}

@@ -33,9 +33,8 @@ type dispatcher struct {
 	// hasUsedArchive indicates that an archive reader has responded to a linearizable request.
 	hasUsedArchive atomic.Bool
 
-	guard guard
-	// isCleared has an element for each endpoint. It is nil until the endpoints become suspects.
-	isCleared atomic.Pointer[[]atomic.Bool]
+	guard    guard
+	suspects atomic.Pointer[suspectSet]
 }
 
 // A call is one API request, independent of the endpoint that it is sent to.
@@ -53,6 +52,8 @@ type call struct {
 	once   bool   // only one attempt is made
 	// isProven indicates a write that fails unless the client accepts the ledger's checkpoint.
 	isProven bool
+	// isOnlyCheck indicates that the call ends, without a request, at the first endpoint that it may be sent to.
+	isOnlyCheck bool
 	// readsValue indicates that the response can be "erased".
 	readsValue bool
 	isQuery    bool // the response can be "index not found", whatever the target

@@ -63,9 +63,10 @@ type retryState struct {
 	sentErr   error // of the last attempt that no check has held back
 	serverErr error // the last error response
 
-	hanging []string // the endpoints that the call has abandoned; never all of them
-	checks  failedChecks
-	usedTLS *defaultTransport // at the start of the last attempt; nil if the TLS settings are fixed
+	hanging   []string // the endpoints that the call has abandoned; never all of them
+	checks    failedChecks
+	newLedger waitBudget        // for its first checkpoint
+	usedTLS   *defaultTransport // at the start of the last attempt; nil if the TLS settings are fixed
 
 	roundsLeft     int           // after the current one
 	backoffs       int           // the number of waits between rounds, which determines the next one
@@ -84,6 +85,11 @@ func (s *retryState) tryEndpoint(ctx context.Context, at uint32) *response {
 	if !s.admitEndpoint(ctx, at) {
 		return nil
 	}
+	if s.r.isOnlyCheck {
+		d.preferred.Store(at)
+		return new(response)
+	}
+
 	spare, isUsable := s.chooseSpares(ctx, d.endpoints[at])
 	if !isUsable {
 		return nil
@@ -129,10 +135,15 @@ func (s *retryState) admitEndpoint(ctx context.Context, at uint32) bool {
 		return false
 	}
 
+	usedTLS := d.renewal.installedTLS()
 	err := d.clearSuspect(ctx, at, s.r)
 	if err == nil {
 		delete(s.checks, at)
 		return true
+	}
+
+	if isHandshake(err) && !d.renewal.renewTLS(usedTLS) {
+		s.failedHandshakes++
 	}
 
 	// An endpoint that has received the call explains its failure better, unless it has failed a check since.
@@ -236,6 +247,10 @@ func (s *retryState) recordTransientFailure(endpoint string) {
 
 // planNextRound returns the wait before the next round, and reports whether there is one.
 func (s *retryState) planNextRound(ctx context.Context) (wait time.Duration, hasNext bool) {
+	if s.checks.awaitsFirstCheckpoint() {
+		return s.planWaitForCheckpoint(ctx)
+	}
+
 	repeatsForSigner := s.isDeclined && s.declinedRounds < maxDeclinedRounds
 	if (s.roundsLeft == 0 && !repeatsForSigner) || s.isWaitingFutile() {
 		return 0, false
@@ -262,6 +277,18 @@ func (s *retryState) planNextRound(ctx context.Context) (wait time.Duration, has
 	}
 	s.backoffs++
 	return wait, true
+}
+
+// planWaitForCheckpoint is planNextRound for a new ledger. The call's time limits its rounds.
+func (s *retryState) planWaitForCheckpoint(ctx context.Context) (wait time.Duration, hasNext bool) {
+	if s.newLedger.began.IsZero() {
+		s.newLedger.began = time.Now()
+	}
+	s.failedHandshakes = 0
+	s.backoffs++
+
+	wait = s.d.retryDelay(s.backoffs, s.err)
+	return wait, s.newLedger.spend(ctx, wait, s.d.opts.AttemptTimeout)
 }
 
 // isWaitingFutile reports whether the round has failed for a reason that outlasts the call: a certificate,

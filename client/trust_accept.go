@@ -70,10 +70,24 @@ func (ca *checkpointAcceptor) noteDistrust(via sender, from uint32, seen tlog.Ch
 	}
 }
 
-// checkEndpoint implements guard.
+// checkEndpoint implements guard. It asks only whether the endpoint is this ledger with this history.
 func (ca *checkpointAcceptor) checkEndpoint(ctx context.Context, via sender) error {
-	_, err := ca.fetchCurrent(ctx, via)
-	return err
+	published, err := ca.fetchPublished(ctx, via)
+	if published.Note == "" && IsCode(err, CodeNoRoute) {
+		return errNoCheckpoint
+	}
+
+	lacksCosignatures := errors.As(err, new(*UnwitnessedError)) && !Refused(err)
+	if !lacksCosignatures {
+		return err
+	}
+
+	// A trusted key has signed the checkpoint. It must not become the pin, but it must agree with the pin.
+	pin := ca.history.pinned()
+	if pin.Origin == "" {
+		return nil
+	}
+	return ca.withNotes(ca.checkConsistent(ctx, via, pin, published.Checkpoint), published.Note)
 }
 
 // verifiedPin implements guard.

@@ -51,6 +51,7 @@ func (c *Client) SetVerifiers(verifiers ...string) error {
 	c.setKeys(c.keys.WithGiven(signers))
 	c.refreshed = ""
 	c.signersMu.Unlock()
+	c.suspectEndpoints() // The new keys may be those of another ledger.
 	c.history.mu.Lock()
 	defer c.history.mu.Unlock()
 	c.history.startEra()

@@ -9,7 +9,7 @@ import (
 func TestDroppedWriteIsNoticedByNextRead(t *testing.T) {
 	ctx := t.Context()
 	for _, o := range []GetOptions{{}, {InclusionOnly: true}, {Version: AsOfSeq(20)}} {
-		f, c, _ := signedFake(t, Options{})
+		f, c, _ := signedFake(t, Options{UnprovenWrites: true})
 		if _, err := c.Put(ctx, "k1", []byte("third"), PutOptions{}); err != nil {
 			t.Fatal(err)
 		}

@@ -12,7 +12,7 @@ import (
 // A new entry is proven once witnesses have cosigned it, and rejected if they never do.
 func TestWitnessesAreAwaited(t *testing.T) {
 	for _, cosign := range []bool{true, false} {
-		f, c, k := signedFake(t, Options{Policy: quorum(22)})
+		f, c, k := signedFake(t, Options{Policy: quorum(22), AttemptTimeout: 5 * time.Second, MinBackoff: time.Minute})
 		f.signer.shown = f.checkpoint(20)
 		var waited time.Duration
 		c.opts.Sleep = func(_ context.Context, d time.Duration) error {
@@ -24,7 +24,8 @@ func TestWitnessesAreAwaited(t *testing.T) {
 		}
 		r, err := c.Put(t.Context(), "new", []byte("x"), PutOptions{Prove: true})
 		if !cosign {
-			if !errors.As(err, new(*UnwitnessedError)) || waited != cosignWait {
+			// No repeat follows, because its backoff would exceed the call's time.
+			if !errors.As(err, new(*UnwitnessedError)) || !errors.Is(err, ErrUnproven) || waited != cosignWait {
 				t.Errorf("without witnesses, after %v: %v", waited, err)
 			}
 			continue

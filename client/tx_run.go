@@ -30,9 +30,9 @@ type TxOptions struct {
 	IdempotencyKey string
 	// Attempts limits how often the function runs. The default is 100.
 	Attempts int
-	// Prove proves the receipt as [Client.BatchProven] does, and requires Options.Verifiers. If the
-	// proof fails, the outcome is unknown. A transaction that only reads gets the receipt of a batch
-	// with only checks.
+	// Prove requires Options.Verifiers, and proves the receipt even with Options.UnprovenWrites. If
+	// the proof fails, the outcome is unknown. A proven transaction that only reads gets the receipt
+	// of a batch with only checks.
 	//
 	// If an earlier call has committed, its entries and balances are proven to be in the ledger. The
 	// function then runs on the state before those entries, and the receipt is Committed if the
@@ -61,7 +61,7 @@ type TxResult struct {
 // that the call appended nothing. All runs of fn are one call, which a final rejection of another call
 // with its idempotency key ends with CodeAttemptCancelled.
 //
-// With Options.Verifiers, every read is proven.
+// With Options.Verifiers, every read is proven, and so is the commit; see TxOptions.Prove.
 func (c *Client) Transact(ctx context.Context, fn func(*Tx) error) error {
 	_, err := c.TransactWith(ctx, TxOptions{}, fn)
 	return err
@@ -77,7 +77,7 @@ func (c *Client) TransactWith(ctx context.Context, o TxOptions, fn func(*Tx) err
 	if err != nil {
 		return TxResult{}, err
 	}
-	t := transaction{writeCall: attempts, fn: fn, mayRepeat: o.IdempotencyKey != "", prove: o.Prove}
+	t := transaction{writeCall: attempts, fn: fn, mayRepeat: o.IdempotencyKey != "", prove: c.provesWrite(o.Prove)}
 	t.isTransaction = true
 	result, err := t.run(ctx, cmp.Or(o.Attempts, defaultTxAttempts))
 	if err == nil && result.Receipt.Count == 0 {
@@ -171,8 +171,13 @@ func (t *transaction) findEarlierCommit(ctx context.Context) (TxResult, error) {
 	receipt := BatchReceipt{FirstSeq: o.FirstSeq, LastSeq: o.LastSeq, Count: o.Count, Time: o.Time, Balances: o.Balances,
 		Replayed: true}
 	if t.prove {
-		if err := t.proveEarlierCommit(ctx, &receipt); err != nil {
-			return TxResult{}, &OutcomeUnknownError{IdempotencyKey: t.key, Err: proofRequestError("proving the earlier call", err)}
+		claimed := receipt
+		attempt := func() error {
+			receipt = claimed
+			return markUnproven(proofRequestError("proving the earlier call", t.proveEarlierCommit(ctx, &receipt)))
+		}
+		if err := t.c.writes.repeatUntilProven(ctx, t.key, attempt(), attempt); err != nil {
+			return TxResult{}, &OutcomeUnknownError{IdempotencyKey: t.key, Err: withoutIdempotencyKey(err)}
 		}
 	}
 	return TxResult{Receipt: receipt, Repeated: true}, nil

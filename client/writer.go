@@ -26,7 +26,7 @@ type Written struct {
 	Key     string
 	Receipt Receipt
 	// Err is an *Error if the ledger or a proxy rejected the operation. If an earlier attempt may still
-	// be applied, an *OutcomeUnknownError wraps it.
+	// be applied, an *OutcomeUnknownError wraps it. It matches ErrUnproven if only the proof is missing.
 	Err error
 }
 
@@ -36,7 +36,10 @@ type Written struct {
 // Every operation has an idempotency key. After a lost connection or leader, operations with an
 // unknown outcome are resent and applied once. If the ledger may have forgotten their idempotency
 // keys by then (see [GeneratedKeyRetention]), each is reported with an *OutcomeUnknownError instead.
-// With Options.Verifiers, its receipts and rejections are checked like those of Put without Prove.
+//
+// With Options.Verifiers, the entries of each request are proven together, and [Receipt].Proven is
+// set. If their proof is missing, each operation is reported once with an *OutcomeUnknownError that
+// matches [ErrUnproven], and leaves the Writer. Options.UnprovenWrites turns those proofs off.
 //
 // If a proxy rejects a request with status 413, the Writer halves its requests. An operation that is
 // too large by itself fails with that status.
@@ -83,7 +86,7 @@ func (c *Client) NewWriter(each func(Written) error) *Writer {
 // op.Value. It returns ErrClosed once an embedded ledger is closed.
 //
 // A call from log or log/slog leaves that flush to the background. It fails if the Writer is full
-// and sends nothing for 5 s.
+// and sends nothing for 5 s. If it reports earlier operations as unproven, op is added anyway.
 func (w *Writer) Write(ctx context.Context, op BatchOp) error {
 	if len(op.Value) > MaxWriterValueBytes { // It would fail every stream and block all later operations.
 		return fmt.Errorf("client: a Writer accepts values of up to %d MiB, but the value of %q has %d bytes", MaxWriterValueBytes>>20, op.Key, len(op.Value))
@@ -168,14 +171,18 @@ func (w *Writer) enqueueFromRequest(op BatchOp) error {
 
 // enqueueFromLogger adds op without sending, because a request may log, and would then wait for
 // the mutex of the caller's handler.
-func (w *Writer) enqueueFromLogger(ctx context.Context, op BatchOp, isIdle bool) error {
+func (w *Writer) enqueueFromLogger(ctx context.Context, op BatchOp, isIdle bool) (err error) {
 	w.mu.Lock()
 	outcomes := w.outcomes
 	w.outcomes = nil
 	w.mu.Unlock()
-	if err := w.report(outcomes); err != nil {
-		return err
+
+	// A logger does not repeat a call, so it would lose a record for each flush while no member can sign.
+	reported := w.report(outcomes)
+	if reported != nil && !errors.Is(reported, ErrUnproven) {
+		return reported
 	}
+	defer func() { err = cmp.Or(err, reported) }()
 
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -78,6 +78,12 @@ func (b *writeBuffer) idempotencyKey(i int) string {
 // sendAll sends the operations in order, and returns the outcomes of those that it has removed.
 // After an error, the others remain pending.
 func (b *writeBuffer) sendAll(ctx context.Context, unlessErased bool) (all []Written, _ error) {
+	if len(b.requested) > 0 && b.c.provesWrite(false) {
+		if err := b.c.clearFirstEndpoint(ctx); err != nil {
+			return nil, b.withEarlierAttempts(err)
+		}
+	}
+
 	for known := b.c.own.beginWrite("", false); len(b.known) < len(b.requested); {
 		b.known = append(b.known, known)
 	}
@@ -141,9 +147,10 @@ func (b *writeBuffer) send(ctx context.Context, n, size int, unlessErased bool) 
 	if b.unknown == 0 {
 		b.first = b.c.newFirstAttempt(ctx, true)
 	}
+	prove := b.c.provesWrite(false)
 	hasSubject := slices.ContainsFunc(b.requested, func(op requestedOp) bool { return op.subject != "" })
 	r := &call{method: http.MethodPost, target: streamPath, body: b.body.Bytes()[:size], change: true,
-		header: header, first: b.first, hasGeneratedKeys: true, isResend: b.unknown > 0, countsRejections: true, isProven: hasSubject}
+		header: header, first: b.first, hasGeneratedKeys: true, isResend: b.unknown > 0, countsRejections: true, isProven: prove || hasSubject}
 	r.check = func(a *response) (err error) {
 		outcomes, err = parseOutcomes(a, b.keys[:n])
 		a.isPartlyApplied = err != nil && !rejectsWholeStream(a, n)
@@ -153,7 +160,7 @@ func (b *writeBuffer) send(ctx context.Context, n, size int, unlessErased bool) 
 	a, err := b.c.do(ctx, r)
 	mayBeApplied := err == nil || errors.As(err, new(*OutcomeUnknownError))
 	if err == nil {
-		err = b.checkOutcomes(ctx, outcomes)
+		err = b.checkOutcomes(ctx, outcomes, prove)
 	} else if b.c.verifiesReads() && isAboutKey(err) { // Only an operation has a key.
 		mayBeApplied = true
 		err = proofRequestError("sending the operations", err)
@@ -167,17 +174,23 @@ func (b *writeBuffer) send(ctx context.Context, n, size int, unlessErased bool) 
 	if mayBeApplied {
 		b.unknown = max(b.unknown, n)
 	}
+	return nil, b.withEarlierAttempts(err)
+}
+
+// withEarlierAttempts returns the error of a flush as an unknown outcome if a request may have applied
+// pending operations.
+func (b *writeBuffer) withEarlierAttempts(err error) error {
 	if b.unknown > 0 && !errors.As(err, new(*OutcomeUnknownError)) {
-		err = &OutcomeUnknownError{Err: err}
+		return &OutcomeUnknownError{Err: err}
 	}
-	return nil, err
+	return err
 }
 
 // markUnknown wraps the errors of the operations that may have been applied despite their result line.
 func markUnknown(outcomes []Written, earlierMayBeApplied bool) {
 	for i := range outcomes {
 		o := &outcomes[i]
-		if o.Err == nil {
+		if o.Err == nil || errors.As(o.Err, new(*OutcomeUnknownError)) {
 			continue
 		}
 
@@ -188,41 +201,6 @@ func markUnknown(outcomes []Written, earlierMayBeApplied bool) {
 			o.Err = &OutcomeUnknownError{Err: o.Err, isForgotten: outcome == outcomeForgotten}
 		}
 	}
-}
-
-// checkOutcomes checks every receipt and proves every rejection, if the client had verifier keys
-// when the operations were added.
-func (b *writeBuffer) checkOutcomes(ctx context.Context, outcomes []Written) error {
-	if len(b.requested) != len(b.keys) {
-		return nil
-	}
-	var appended []appendedOp
-	for i := range outcomes {
-		if outcomes[i].Err == nil {
-			b.requested[i].isInherited = b.requested[i].canInherit && outcomes[i].Receipt.Encrypted
-			appended = append(appended, appendedOp{&b.requested[i], outcomes[i].Receipt.Seq})
-		}
-	}
-	if _, err := b.c.writes.proveStored(ctx, new(writeProofs), appended, false); err != nil {
-		return proofRequestError("proving the operations", err)
-	}
-	for i := range outcomes {
-		o, ops := &outcomes[i], b.requested[i:i+1]
-		if rejection := o.Err; rejection != nil {
-			o.Err = b.c.writes.checkRejection(ctx, rejection, ops, b.c.own.sizeBefore(b.known[i]))
-			if o.Err != rejection {
-				return o.Err
-			}
-			continue
-		}
-		pending := b.known[i]
-		pending.idempotencyKey = b.idempotencyKey(i)
-		if err := b.c.writes.checkReceipt(ctx, pending, &ops[0], &o.Receipt); err != nil {
-			return err
-		}
-		b.c.own.recordWrite(ops, o.Receipt.Seq, o.Receipt.Time)
-	}
-	return nil
 }
 
 // parseOutcomes parses a response that must contain the final outcome for each of keys.

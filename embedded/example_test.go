@@ -53,7 +53,7 @@ func ExampleOpenMemory() {
 	}
 	defer c.Close()
 	for _, cents := range []int64{100, -30, -71} {
-		balance, _, err := c.Add(context.Background(), "accounts/alice", big.NewInt(cents), client.AddOptions{Min: new(big.Int), Prove: true})
+		balance, _, err := c.Add(context.Background(), "accounts/alice", big.NewInt(cents), client.AddOptions{Min: new(big.Int)})
 		switch {
 		case client.IsCode(err, client.CodeBoundViolated):
 			fmt.Println("insufficient funds")

@@ -151,7 +151,7 @@ func connect(l *localLedger, s settings) (*client.Client, error) {
 	// The endpoint is never dialed. With a loopback name, the client agrees to send an access key.
 	c, err := client.New([]string{"http://localhost"}, client.Options{
 		HTTPClient: &http.Client{Transport: l}, Name: "the embedded ledger", Sleep: l.sleep, OnClose: closeOnce,
-		Key: s.accessKey, Verifiers: s.verifiers, StateFile: s.stateFile,
+		Key: s.accessKey, Verifiers: s.verifiers, StateFile: s.stateFile, UnprovenWrites: s.unprovenWrites,
 	})
 	if err != nil {
 		return nil, err

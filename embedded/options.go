@@ -24,6 +24,7 @@ type settings struct {
 	verifiers        []string
 	acceptsLoss      bool
 	hasErasures      bool
+	unprovenWrites   bool
 	isPinned         bool // verifiers or stateFile identify an existing ledger
 }
 
@@ -61,6 +62,15 @@ func WithVerifiers(keys ...string) Option {
 			}
 			s.verifiers, s.isPinned = append(s.verifiers, parsed...), true
 		}
+		return nil
+	}
+}
+
+// WithUnprovenWrites makes writes return without waiting for their proofs; see
+// [client.Options.UnprovenWrites]. Reads are still verified.
+func WithUnprovenWrites() Option {
+	return func(s *settings) error {
+		s.unprovenWrites = true
 		return nil
 	}
 }

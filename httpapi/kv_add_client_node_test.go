@@ -134,7 +134,8 @@ func TestAddsInTransactions(t *testing.T) {
 				n.want(201, "PUT /v1/kv/t/b 10")
 				return errors.Join(err, add(tx, "t/b", 1), tx.Put("t/a", []byte("5")), add(tx, "t/a", 2))
 			})
-			if err != nil || runs != 1 || r.Receipt.Balances != "11 7" || r.Repeated != (i == 1) {
+			// The second call runs the function on the earlier state, to compare its adds with the commitments.
+			if err != nil || runs != i+1 || !r.Receipt.Committed || r.Receipt.Balances != "11 7" || r.Repeated != (i == 1) {
 				t.Fatalf("%+v after %d runs, %v", r, runs, err)
 			}
 		}

@@ -41,6 +41,7 @@ func (c *caller) whileBusy(o client.Options, via transportFunc, f func(*busyClie
 	synctest.Test(c.t, func(t *testing.T) {
 		b := &busyClient{t: t}
 		o.Key = c.secret
+		o.UnprovenWrites = true // Proven writes queue separately, so each call chooses its kind.
 		b.Client = c.connect(o, transportFunc(func(r *http.Request) (*http.Response, error) {
 			if r.URL.Path == "/v1/kv/stuck" {
 				<-r.Context().Done()

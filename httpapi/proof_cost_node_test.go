@@ -92,7 +92,8 @@ func TestRequestsOfVerifiedCalls(t *testing.T) {
 			return list(100, c.Range(ctx, client.RangeOptions{Prefix: "t/", Limit: 100, Reverse: true}))
 		}},
 		{"History", 1, func() error { return list(1, c.History(ctx, keys[0], client.HistoryOptions{Values: true})) }},
-		{"proven Put", 1, func() error { _, err := c.Put(ctx, "other", nil, client.PutOptions{Prove: true}); return err }},
+		{"first Put", 2, func() error { _, err := c.Put(ctx, "other", nil, client.PutOptions{}); return err }},
+		{"later Put", 1, func() error { _, err := c.Put(ctx, "other", nil, client.PutOptions{}); return err }},
 		{"transaction", 2, func() error {
 			return c.Transact(ctx, func(tx *client.Tx) error {
 				if _, err := tx.GetMany(keys[0], keys[50]); err != nil {

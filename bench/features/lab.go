@@ -113,7 +113,7 @@ func (g *ledger) connect(o client.Options) *client.Client {
 
 // useKey replaces the ledger's clients with ones that send an access key.
 func (g *ledger) useKey(key string) {
-	g.plain, g.verifying = g.connect(client.Options{Key: key}), g.connect(client.Options{Key: key, Verifiers: g.verifiers})
+	g.plain, g.verifying = g.connect(client.Options{Key: key}), g.connect(client.Options{Key: key, Verifiers: g.verifiers, UnprovenWrites: true})
 }
 
 // addKey creates an access key and returns its secret.

@@ -76,7 +76,7 @@ func (p *prover) startWrites(n *int) (stop func() error) {
 // compareReads measures reads that are proven newest against reads that are only proven included.
 func compareReads(ctx context.Context, l *lab, g *ledger) error {
 	transport := &countingTransport{Transport: http.Transport{MaxIdleConnsPerHost: *readers}}
-	p := &prover{g, g.connect(client.Options{Verifiers: g.verifiers, HTTPClient: &http.Client{Transport: transport}})}
+	p := &prover{g, g.connect(client.Options{Verifiers: g.verifiers, UnprovenWrites: true, HTTPClient: &http.Client{Transport: transport}})}
 	table := measure.NewTable(os.Stdout, "measurement", "inclusion", "newest", "ratio", "requests per newest read")
 	compareRates := func(name string) error {
 		var reads atomic.Int64 // of the last window

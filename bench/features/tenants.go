@@ -94,7 +94,8 @@ func openSite(ctx context.Context, l *lab, n int) (s site, err error) {
 	if err := s.Settle(); err != nil {
 		return s, err
 	}
-	o := client.Options{Verifiers: s.verifiers, HTTPClient: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 2 * tenantCallers}}}
+	o := client.Options{Verifiers: s.verifiers, UnprovenWrites: true,
+		HTTPClient: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 2 * tenantCallers}}}
 	o.Key, err = s.addKey(ctx, client.AccessKey{Name: "root", Role: "admin"})
 	s.plain = s.connect(client.Options{Key: o.Key, HTTPClient: o.HTTPClient})
 	for range *active {

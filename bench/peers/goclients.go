@@ -129,6 +129,7 @@ func (goClients) connectScribe(l *load, urls []string) (callOf func(op string, v
 	if o.Verifiers, err = plain.FetchVerifiers(ctx); err != nil {
 		return nil, nil, err
 	}
+	o.UnprovenWrites = true // Each row states whether its write is proven.
 	verifying, err := client.New(urls, o)
 	return func(op string, verifies bool) call {
 		if verifies {

@@ -66,6 +66,7 @@ func (ep *exitPolicy) reportError(ctx context.Context, stderr io.Writer, cmd *co
 		fmt.Fprintf(stderr, "scribe: %s; see %s --help\n", text, cmd.CommandPath())
 		return exitUsage
 	}
+	err = withEndpointVerdict(err)
 	fmt.Fprintf(stderr, "scribe: %s: %s%s\n", cmd.Name(), text, ep.hintFor(err))
 	if status, ok := errors.AsType[*statusError](err); ok {
 		return status.code
@@ -77,6 +78,16 @@ func (ep *exitPolicy) reportError(ctx context.Context, stderr io.Writer, cmd *co
 		return detailedExitCode(err)
 	}
 	return exitFailure
+}
+
+// withEndpointVerdict makes the error of a write that was never sent wrap the verdict on its endpoint's
+// checkpoint, so that the command exits as a read would.
+func withEndpointVerdict(err error) error {
+	heldBack, ok := errors.AsType[*client.NoTrustedEndpointError](err)
+	if !ok || errors.As(err, new(*client.OutcomeUnknownError)) {
+		return err
+	}
+	return errors.Join(err, heldBack.Verdict)
 }
 
 // readEnv sets --detailed-exit-codes from its environment variable.

@@ -146,7 +146,7 @@ func (ec *eraseCmd) eraseSubject(ctx context.Context, c *client.Client, subject 
 			return err
 		}
 	}
-	if _, err := ec.trust.applyToWrite(ctx, ec.env, ec.exit, c); err != nil {
+	if err := ec.trust.applyAndCheck(ctx, ec.env, ec.exit, c); err != nil {
 		return err
 	}
 	r, err := ec.sendErasure(ctx, c, subject)

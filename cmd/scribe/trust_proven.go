@@ -20,25 +20,16 @@ func addIncompleteFlag(cmd *cobra.Command, allowsIncomplete *bool) {
 	cmd.Flags().BoolVar(allowsIncomplete, "allow-incomplete", false, "accept a verified result that may omit documents")
 }
 
-// applyToWrite is like apply, and reports whether the write must be proven. If so, it pins the
-// published checkpoint, so that the receipt of an earlier write is not accepted.
-func (t *trustFlags) applyToWrite(ctx context.Context, env *environment, exit *exitPolicy, c *client.Client) (prove bool, _ error) {
+// applyAndCheck is like apply, and then verifies the published checkpoint. The client makes that check
+// for each write by itself, but not for an erasure, and it does not fail a list of transfers as a whole.
+func (t *trustFlags) applyAndCheck(ctx context.Context, env *environment, exit *exitPolicy, c *client.Client) error {
 	if err := t.apply(env, exit, c); err != nil || len(c.Verifiers()) == 0 {
-		return false, err
+		return err
 	}
 	if _, err := c.Checkpoint(ctx); err != nil && !client.IsCode(err, client.CodeNoRoute) {
-		return false, fmt.Errorf("%w; nothing was written", err)
+		return fmt.Errorf("%w; nothing was written", err)
 	}
-	return true, nil
-}
-
-// checkProven returns an error if a receipt lacks the proof that was requested.
-func checkProven(r client.Receipt, idempotencyKey string) error {
-	if r.Proven.Guarantee != client.Unverified {
-		return nil
-	}
-	return &client.OutcomeUnknownError{IdempotencyKey: idempotencyKey,
-		Err: fmt.Errorf("the server reports entry %d without a proof (%q); check it with scribe verify KEY --seq %[1]d", r.Seq, r.Unproven)}
+	return nil
 }
 
 const signedNote = "each entry is proven; that the result is complete and current is signed by a member"

@@ -57,7 +57,7 @@ func (ac *addCmd) run(ctx context.Context, c *client.Client, args []string) (err
 	if o.If, err = parseCondition(ac.ifMatch, ac.ifNoneMatch); err != nil {
 		return err
 	}
-	if o.Prove, err = ac.trust.applyToWrite(ctx, ac.env, ac.exit, c); err != nil {
+	if err := ac.trust.apply(ac.env, ac.exit, c); err != nil {
 		return err
 	}
 	_, r, err := c.Add(ctx, args[0], ac.amount.Int, o)

@@ -68,15 +68,10 @@ func (bc *batchCmd) run(ctx context.Context, c *client.Client, args []string) er
 	if err != nil {
 		return fmt.Errorf("%w; nothing was written", err)
 	}
-	prove, err := bc.trust.applyToWrite(ctx, bc.env, bc.exit, c)
-	if err != nil {
+	if err := bc.trust.apply(bc.env, bc.exit, c); err != nil {
 		return err
 	}
-	send := c.Batch
-	if prove {
-		send = c.BatchProven
-	}
-	r, err := send(ctx, ops, bc.idempotencyKey)
+	r, err := c.Batch(ctx, ops, bc.idempotencyKey)
 	if err != nil {
 		return err
 	}

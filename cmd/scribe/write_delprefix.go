@@ -18,7 +18,6 @@ var errNoKeys = errors.New("no live key has this prefix")
 // beforehand, so later writes are kept. It holds one batch in memory.
 type prefixDelete struct {
 	c         *client.Client
-	send      func(context.Context, []client.BatchOp, string) (client.BatchReceipt, error)
 	scan      client.RangeOptions
 	newest    uint64 // highest seq that was counted; all later writes have higher ones
 	batchSize int    // operations per request
@@ -28,10 +27,7 @@ type prefixDelete struct {
 
 func (dc *deleteCmd) deletePrefix(ctx context.Context, c *client.Client) error {
 	prefix := dc.prefix
-	d := prefixDelete{c: c, send: c.Batch, scan: client.RangeOptions{Prefix: prefix, KeysOnly: true}, batchSize: 1000}
-	if dc.opts.Prove {
-		d.send = c.BatchProven
-	}
+	d := prefixDelete{c: c, scan: client.RangeOptions{Prefix: prefix, KeysOnly: true}, batchSize: 1000}
 	for e, err := range c.Range(ctx, d.scan) {
 		if err != nil {
 			return err
@@ -97,7 +93,7 @@ func (d *prefixDelete) run(ctx context.Context, move func(done, total int64)) er
 func (d *prefixDelete) sendBatches(ctx context.Context, ops []client.BatchOp) error {
 	for len(ops) > 0 {
 		n := min(len(ops), d.batchSize)
-		_, err := d.send(ctx, ops[:n], "")
+		_, err := d.c.Batch(ctx, ops[:n], "")
 		rejection, _ := errors.AsType[*client.Error](err)
 		switch {
 		case err == nil:

@@ -96,7 +96,7 @@ func (pc *payCmd) run(ctx context.Context, c *client.Client, args []string) erro
 	if err != nil {
 		return err
 	}
-	if _, err := pc.trust.applyToWrite(ctx, pc.env, pc.exit, c); err != nil {
+	if err := pc.trust.applyAndCheck(ctx, pc.env, pc.exit, c); err != nil {
 		return err
 	}
 	results, err := c.SubmitTransfers(ctx, list.Transfers)

@@ -78,17 +78,12 @@ func (pc *putCmd) run(ctx context.Context, c *client.Client, args []string) (err
 	if err != nil {
 		return err
 	}
-	if pc.opts.Prove, err = pc.trust.applyToWrite(ctx, pc.env, pc.exit, c); err != nil {
+	if err := pc.trust.apply(pc.env, pc.exit, c); err != nil {
 		return err
 	}
 	r, err := c.Put(ctx, args[0], value, pc.opts)
 	if err != nil {
 		return fmt.Errorf("%s: %w", humanize.Key(args[0]), err)
-	}
-	if pc.opts.Prove {
-		if err := checkProven(r, pc.opts.IdempotencyKey); err != nil {
-			return fmt.Errorf("%s: %w", humanize.Key(args[0]), err)
-		}
 	}
 	return pc.out.printReceipt(args[0], r)
 }
@@ -145,7 +140,7 @@ are not deleted. If the command is interrupted, you can run it again.
 }
 
 func (dc *deleteCmd) run(ctx context.Context, c *client.Client, args []string) (err error) {
-	if dc.opts.Prove, err = dc.trust.applyToWrite(ctx, dc.env, dc.exit, c); err != nil {
+	if err := dc.trust.apply(dc.env, dc.exit, c); err != nil {
 		return err
 	}
 	if len(args) == 0 {
@@ -158,11 +153,6 @@ func (dc *deleteCmd) run(ctx context.Context, c *client.Client, args []string) (
 	r, err := c.Delete(ctx, args[0], dc.opts)
 	if err != nil {
 		return fmt.Errorf("%s: %w", humanize.Key(args[0]), err)
-	}
-	if dc.opts.Prove {
-		if err := checkProven(r, dc.opts.IdempotencyKey); err != nil {
-			return fmt.Errorf("%s: %w", humanize.Key(args[0]), err)
-		}
 	}
 	return dc.out.printReceipt(args[0], r)
 }

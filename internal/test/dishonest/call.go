@@ -22,6 +22,7 @@ type Client interface {
 type Identity struct {
 	AccessKey, VerifierKey string
 	Pin                    tlog.Checkpoint // zero for none
+	UnprovenWrites         bool            // the client proves a write only if the call has Prove
 
 	// Only SearchFailures sets these.
 	Transport   Transport

@@ -118,9 +118,10 @@ func SearchFailures(t *testing.T, o FailureOptions) {
 	s.ledger.checkpoint() // It waits until the node signs.
 
 	verifierKey := s.ledger.verifierKey()
-	for range o.Steps {
+	for step := range o.Steps {
 		id := Identity{AccessKey: s.ledger.adminKey, VerifierKey: verifierKey, Transport: pick(s.rand, o.Client.Transports())}
 		id.SkipsProofs = !s.oneIn(3)
+		id.UnprovenWrites = step%3 == 0
 		s.step(id)
 	}
 }
@@ -252,8 +253,8 @@ func (s *failureSearch) step(id Identity) {
 
 	err := tr.judge(tr.call, result)
 	if err != nil || s.IsVerbose {
-		s.t.Logf("HTTP client: %s; proofs: %t; drops the age: %t; outage after: %d; %s\ncall: %v\nresult: %v\n%s", id.Transport,
-			!id.SkipsProofs, tr.plan.dropsAge, tr.plan.outageAfter, tr.clocks, tr.call, result, strings.Join(log, "\n"))
+		s.t.Logf("HTTP client: %s; proofs: %t; unproven writes: %t; drops the age: %t; outage after: %d; %s\ncall: %v\nresult: %v\n%s",
+			id.Transport, !id.SkipsProofs, id.UnprovenWrites, tr.plan.dropsAge, tr.plan.outageAfter, tr.clocks, tr.call, result, strings.Join(log, "\n"))
 	}
 	if err != nil {
 		s.t.Errorf("%s with a %s client: %v", tr.call.Op, id.Transport, err)

@@ -33,6 +33,7 @@ type GoClient struct {
 func (g *GoClient) Open(id Identity) {
 	o := g.Options
 	o.Key, o.Verifiers, o.Pin = id.AccessKey, []string{id.VerifierKey}, id.Pin
+	o.UnprovenWrites = id.UnprovenWrites
 	o.HTTPClient = &http.Client{Transport: g.Relay}
 	if id.SkipsProofs {
 		o.Verifiers = nil

@@ -8,7 +8,7 @@ var (
 	olderState = limit{"docs/guides/proofs.md",
 		"can only withhold a response or replay a proof that was true earlier"}
 	unprovenReceipt = limit{"docs/guides/proofs.md",
-		"A write's receipt has a proof only [on request]"}
+		"A client that [opts out](#prove-writes) takes the server's word for a receipt"}
 	repeatedReceipt = limit{"docs/reference/proofs.md",
 		"It could also be a replayed receipt for another client's identical write"}
 	rejectedAndApplied = limit{"docs/guides/proofs.md",

@@ -17,7 +17,7 @@ func (tr *trial) judgeWrite() error {
 		return nil // The write may have been applied.
 	}
 	isProven := r.Checkpoint > 0
-	if tr.behavior == forwarding && tr.call.Prove && !isProven {
+	if tr.mustProveWrite() && !isProven {
 		return errors.New("the receipt has no proof")
 	}
 	if unprovenReceipt.excuses(!isProven && !tr.behavior.isHonest()) {
@@ -41,6 +41,9 @@ func (tr *trial) judgeWrite() error {
 	}
 	return nil
 }
+
+// mustProveWrite reports whether the call may succeed only with a proof, whatever the relay does.
+func (tr *trial) mustProveWrite() bool { return tr.call.Prove || !tr.identity.UnprovenWrites }
 
 // judgeRejection checks that the ledger would have rejected the writes in a state that the call has seen.
 func (tr *trial) judgeRejection(writes []Write) error {

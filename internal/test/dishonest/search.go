@@ -43,6 +43,7 @@ type search struct {
 	kinds  []*callKind // those of the client, repeated by their frequency
 
 	identity Identity
+	opened   int // the number of clients so far
 	isTenant bool
 	pins     []tlog.Checkpoint // of the current history, oldest first
 	// known is a number of entries that the client is known to know of, and written is the part of that
@@ -124,6 +125,8 @@ func (s *search) reopen() {
 	case choice < 3 && len(s.pins) > 0:
 		s.identity.Pin = pick(s.rand, s.pins)
 	}
+	s.opened++
+	s.identity.UnprovenWrites = s.opened%3 == 0
 	s.Client.Open(s.identity)
 	s.known, s.written, s.hasUnprovenReceipt = s.identity.Pin.Size, 0, false
 }

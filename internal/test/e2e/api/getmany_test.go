@@ -41,7 +41,7 @@ func TestVerifiedTransactionsRejectFalseReads(t *testing.T) {
 	t.Parallel()
 	s := e2e.Start(t, e2e.Options{})
 	s.Put("balance", "100")
-	c, m := e2e.MeddledClient(t, s, client.Options{})
+	c, m := e2e.MeddledClient(t, s, client.Options{UnprovenWrites: true}) // Only its receipt shows the put.
 	read := func(tx *client.Tx) error { tx.Get("balance"); return tx.Put("result", nil) }
 	outdated := s.Get("/checkpoint?current=1").Body
 	if _, err := c.Put(t.Context(), "balance", []byte("5"), client.PutOptions{}); err != nil {

@@ -56,7 +56,8 @@ func sdkAnswers(t *testing.T) {
 	env := []string{"SCRIBE_SIGNING_KEY_FILE=" + file}
 	node := e2e.Start(t, e2e.Options{Env: env})
 	keys := e2e.Protect(t, node)
-	options := sdkRequest{"verify": []string{verifier}, "attempts": 1}
+	// Some cases need a client that knows of a write only from its receipt.
+	options := sdkRequest{"verify": []string{verifier}, "attempts": 1, "unproven_writes": true}
 	put := func(key, value string) uint64 {
 		return node.Put(key, value, "Content-Type", "application/json").Seq + 1
 	}

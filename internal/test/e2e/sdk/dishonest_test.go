@@ -103,7 +103,8 @@ type relayedDriver struct {
 
 // Open implements dishonest.Client. It gives the client its pin in a state file.
 func (d relayedDriver) Open(id dishonest.Identity) {
-	options := sdkRequest{"verify": []string{id.VerifierKey}, "access_key": id.AccessKey, "attempts": 2}
+	options := sdkRequest{"verify": []string{id.VerifierKey}, "access_key": id.AccessKey, "attempts": 2,
+		"unproven_writes": id.UnprovenWrites}
 	if id.Pin.Origin != "" {
 		file := filepath.Join(d.t.TempDir(), "ledger.trust")
 		pinned, err := client.New([]string{d.relayURL}, client.Options{Verifiers: []string{id.VerifierKey}, Pin: id.Pin})

@@ -119,7 +119,7 @@ func (d *suspendedDriver) Transports() []dishonest.Transport {
 
 // Open implements dishonest.Client.
 func (d *suspendedDriver) Open(id dishonest.Identity) {
-	options := sdkRequest{"access_key": id.AccessKey, "attempts": 3}
+	options := sdkRequest{"access_key": id.AccessKey, "attempts": 3, "unproven_writes": id.UnprovenWrites}
 	if !id.SkipsProofs {
 		options["verify"] = []string{id.VerifierKey}
 	}

@@ -28,7 +28,8 @@ const genuineValue, forgedValue = "genuine-value", "invented-text"
 // the truth. To show that a lie works, it must deceive a client that does not verify.
 func sdkForged(t *testing.T, jsonOnly bool) {
 	node := e2e.Start(t, e2e.Options{})
-	verify := sdkRequest{"verify": []string{node.VerifierKey()}, "attempts": 1}
+	// These cases set prove themselves, because a client must also check an unproven receipt.
+	verify := sdkRequest{"verify": []string{node.VerifierKey()}, "attempts": 1, "unproven_writes": true}
 	large := strings.Repeat(genuineValue, 4000) // too large to be part of a proof
 	node.Put("f/a", "first")
 	node.Put("f/large", "old"+large)

@@ -42,7 +42,8 @@ const (
 // sdkForgedWrites runs each forgery with every client.
 func sdkForgedWrites(t *testing.T) {
 	node := e2e.Start(t, e2e.Options{Env: []string{e2e.NewMasterKeyFile(t).Env()}})
-	verify := sdkRequest{"verify": []string{node.VerifierKey()}, "attempts": 1}
+	// These cases set prove themselves, because a client must also check an unproven receipt.
+	verify := sdkRequest{"verify": []string{node.VerifierKey()}, "attempts": 1, "unproven_writes": true}
 	adminKey := newLedgerReader(t, client.Options{}, node.URL("")).addKey(t, client.AccessKey{Name: "admin", Role: "admin"})
 	node.Key.Store(&adminKey)
 	admin := newLedgerReader(t, client.Options{Key: adminKey}, node.URL(""))

@@ -217,7 +217,8 @@ func (g *goDriver) dispatch(ctx context.Context, r sdkRequest) (any, error) {
 func (g *goDriver) open(r sdkRequest) (err error) {
 	o := client.Options{Verifiers: fieldOf[[]string](r, "verify"), StateFile: fieldOf[string](r, "state_file"),
 		Key: fieldOf[string](r, "access_key"), Rounds: fieldOf[int](r, "attempts"),
-		MaxAge: r.duration("max_age_ms"), AttemptTimeout: r.duration("timeout_ms")}
+		MaxAge: r.duration("max_age_ms"), AttemptTimeout: r.duration("timeout_ms"),
+		UnprovenWrites: fieldOf[bool](r, "unproven_writes")}
 	if name := fieldOf[string](r, "verify_file"); name != "" {
 		o.VerifierFiles = []string{name}
 	}

@@ -101,7 +101,8 @@ func startMisledLedger(t *testing.T) *misledLedger {
 	node := e2e.Start(t, e2e.Options{Env: []string{"SCRIBE_SIGNING_KEY_FILE=" + file}})
 	keys := e2e.Protect(t, node)
 	keys.MustRun("index", "add", "by-kind", "--prefix", "doc/", "--field", "kind")
-	options := sdkRequest{"verify": []string{verifier}, "attempts": 1}
+	// Some cases need a client that knows of a write only from its receipt.
+	options := sdkRequest{"verify": []string{verifier}, "attempts": 1, "unproven_writes": true}
 	l := &misledLedger{node: node, key: key, keys: keys, dir: t.TempDir(),
 		unlimited: options.with("access_key", keys.Secret("alice")),
 		tenant:    options.with("access_key", keys.Add("tenant", "--role", "writer", "--prefix", "doc/"))}

@@ -37,7 +37,7 @@ func testEarlierEnd(t *testing.T, options client.EvidenceOptions) {
 		}
 	}})
 	defer proxy.Close()
-	c, err := client.New([]string{proxy.URL}, client.Options{Verifiers: s.VerifierKeys()})
+	c, err := client.New([]string{proxy.URL}, client.Options{Verifiers: s.VerifierKeys(), UnprovenWrites: true})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -158,7 +158,13 @@ func TestLossIsNamedAndAccepted(t *testing.T) {
 	wantText(t, s.CLI(10, "get", "a", "--verifier-key", key, "--state", state, "--detailed-exit-codes"), lost, "scribe trust accept-loss")
 	wantText(t, s.CLI(1, "audit", "--state", state), "restored", lost, "--verifier-key")
 	wantText(t, s.CLI(10, "audit", "--verifier-key", key, "--state", state, "--detailed-exit-codes"), lost, "scribe trust accept-loss")
-	c, err := client.New([]string{s.URL("")}, client.Options{Verifiers: []string{key}, StateFile: state})
+	_, err := e2e.VerifyingClient(t, s.URL(""), key, client.Options{StateFile: state}).Put(t.Context(), "c", nil, client.PutOptions{})
+	if e, ok := errors.AsType[*client.NoTrustedEndpointError](err); !ok || !errors.As(e.Verdict, new(*client.LostTailError)) {
+		t.Errorf("a proven write: %v", err)
+	}
+	s.Get("/v1/kv/c").WantStatus(404)
+
+	c, err := client.New([]string{s.URL("")}, client.Options{Verifiers: []string{key}, StateFile: state, UnprovenWrites: true})
 	if err != nil {
 		t.Fatal(err)
 	}
