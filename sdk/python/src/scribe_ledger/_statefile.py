@@ -2,6 +2,7 @@
 
 import os
 import sys
+from contextlib import suppress
 from dataclasses import replace
 from functools import lru_cache
 from io import FileIO
@@ -59,6 +60,7 @@ class StateFile:
             raise StateFileError("a state file must be a regular file, and - means standard output")
         self.path = Path(name).absolute()
         self._parse = lru_cache(maxsize=1)(parse_state)  # Most reads find the file unchanged.
+        self._stored: tuple[bytes, State] | None = None  # what this client has written last
 
     def load(self) -> State | None:
         """Return the state, or None if the file does not exist. An invalid file is an error."""
@@ -100,29 +102,50 @@ class StateFile:
         with hiding_from_children(lambda: _open_lock(target)) as lock:
             _lock(lock.fileno())
             try:
-                found = self.load()
+                found = self._find_stored(target) or self.load()
                 if found and found != expected:
                     return found
                 audit = found.audit if found and keeps_audit else None
-                _store(target, replace(state, audit=audit))
+                stored = state if audit is state.audit else replace(state, audit=audit)
+                content = encode_state(stored)
+                _store(target, content)
+                self._stored = content, stored
                 return state
             finally:
                 _unlock(lock.fileno())
+
+    def _find_stored(self, target: Target) -> State | None:
+        """Return the state that this client has written last, if the file has exactly its bytes."""
+        if not self._stored:
+            return None
+
+        content, state = self._stored
+        with suppress(OSError), FileIO(target.path) as file:  # `load` reports any error.
+            if file.read(len(content) + 1) == content:
+                return state
+        return None
 
 
 def _open_lock(target: Target) -> FileIO:
     return FileIO(f"{target.path}.lock", "a", opener=target.open_sibling)
 
 
-def _store(target: Target, state: State) -> None:
-    temporary = Path(f"{target.path}.tmp")
-    temporary.unlink(missing_ok=True)
-    # A forked child could flush its copy of a buffer into the file.
-    with FileIO(temporary, "x", opener=target.open_sibling) as file:
-        write_all(file, encode_state(state))
+def _store(target: Target, content: bytes) -> None:
+    temporary = f"{target.path}.tmp"
+    with _create(temporary, target) as file:
+        write_all(file, content)
         os.fsync(file.fileno())
-    temporary.replace(target.path)
+    os.replace(temporary, target.path)
     _sync_directory(target.path.parent)
+
+
+def _create(name: str, target: Target) -> FileIO:
+    """Open a new file without a buffer, whose copy a forked child could flush into the file."""
+    try:
+        return FileIO(name, "x", opener=target.open_sibling)
+    except FileExistsError:  # A crash has left it.
+        os.unlink(name)
+    return FileIO(name, "x", opener=target.open_sibling)
 
 
 def open_private(name: str, flags: int) -> int:
