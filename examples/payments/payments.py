@@ -28,7 +28,7 @@ class PaymentConflictError(Exception):
 def open_account(ledger: Client, name: str) -> None:
     """Create an account with the balance 0, unless it exists."""
     with suppress(ConditionFailedError):
-        ledger.batch([Add(f"balances/{name}", 0, if_absent=True)], prove=True)
+        ledger.batch([Add(f"balances/{name}", 0, if_absent=True)])
 
 
 def pay(ledger: Client, payment_id: str, payer: str, payee: str, cents: int) -> bool:

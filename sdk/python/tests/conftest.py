@@ -60,3 +60,9 @@ def client(
 def proxy(node: Node) -> Iterator[Proxy]:
     with Proxy(node.url) as proxy:
         yield proxy
+
+
+@pytest.fixture(autouse=True)
+def shorten_the_wait_for_a_signer(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A test whose proofs stay missing would otherwise take a minute."""
+    monkeypatch.setattr("scribe_ledger._transport._MAX_SIGNER_WAIT", 2)

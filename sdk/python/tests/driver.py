@@ -104,7 +104,9 @@ class Driver:
 
     async def open(self, fields: Fields) -> Fields:
         await self.close({})
-        self.client = (scribe.AsyncClient if IS_ASYNC else scribe.Client)(**to_arguments(fields))
+        proves = not fields.pop("unproven_writes", False)
+        kind = scribe.AsyncClient if IS_ASYNC else scribe.Client
+        self.client = kind(**to_arguments(fields), prove_writes=proves)
         return {}
 
     async def close(self, _: Fields) -> Fields:

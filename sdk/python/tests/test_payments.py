@@ -345,7 +345,7 @@ def test_rejection_that_a_top_up_overtakes_is_sent_again(bank: Bank) -> None:
 
 @pytest.mark.parametrize("commit_adds", [False, True])
 def test_record_commits_if_the_client_asks(bank: Bank, commit_adds: bool) -> None:
-    client = bank.connect(commit_adds=commit_adds)
+    client = bank.connect(commit_adds=commit_adds, prove_writes=False)
     assert not client.add(bank.ann, 1).committed
     entry = client.get(bank.ann)
     assert entry

@@ -62,7 +62,8 @@ def test_only_the_key_of_a_restore_forgets_generations(
     new.succeed(old)
     serve_generation_1(first, new)
     file.write_text(old.verifier)
-    with scribe.Client([first.url, second.url], verify=file, attempts=1) as client:
+    urls = [first.url, second.url]
+    with scribe.Client(urls, verify=file, attempts=1, prove_writes=False) as client:
         read(client)
         file.write_text(new.verifier)
         assert not sends_write_to_second(client, first, second)
@@ -76,7 +77,8 @@ def test_stored_key_of_a_restore_forgets_generations(
     ledger, restored = Ledger(NEW, "a"), Ledger(RESTORED, "ab")
     visit(first, ledger, ledger.verifier, tmp_path)
     urls = [first.url, second.url]
-    with scribe.Client(urls, state_file=tmp_path / "trust", attempts=1) as client:
+    state_file = tmp_path / "trust"
+    with scribe.Client(urls, state_file=state_file, attempts=1, prove_writes=False) as client:
         visit(first, restored, restored.verifier, tmp_path)
         # The client accepts this checkpoint, and meets the new key only when it saves the pin.
         serve_generation_1(first, with_entries(ledger, "ab"))

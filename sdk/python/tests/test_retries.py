@@ -46,12 +46,12 @@ def test_replayed(client: Client, node: Node, prefix: str) -> None:
     firsts, seconds = write(client), write(client)
     assert [r and r.replayed for r in firsts + seconds] == [False] * 4 + [True] * 4
     with Client(node.url) as other:
-        assert write(other)[:2] == firsts[:2]
+        assert write(other)[:2] == [r and replace(r, proof=None, proven=None) for r in firsts[:2]]
 
 
 def test_claimed_replay_weakens_no_check(proving: Client, proxy: Proxy, prefix: str) -> None:
     proving.put(prefix, "v")
-    reply = proxy.calls[-1].forward()
+    [reply] = [call.forward() for call in proxy.calls if call.method == "PUT"]
     assert reply.headers["X-Scribe-Replayed"] == "1"
     proxy.handle = lambda call: reply if call.method == "PUT" else call.forward()
     with pytest.raises(scribe.OutcomeUnknownError, match="invalid proof"):
@@ -70,6 +70,7 @@ def test_mismatch_settles_a_lost_attempt(
 
     with Client(node.url) as other:
         other.put(prefix, "theirs", idempotency_key=prefix)
+    proving.put(f"{prefix}first", "v")  # The endpoint passes its check.
     proxy.handle = lambda _: None
     if not is_lost_in_the_same_call:
         with pytest.raises(scribe.OutcomeUnknownError):

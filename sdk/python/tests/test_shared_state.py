@@ -180,7 +180,7 @@ def test_shared_hashes_are_limited(node: Node, tmp_path: Path, extra: int, is_ke
         Client(node.url, verify=node.verifier_key, state_file=state) as first,
         Client(node.url, verify=node.verifier_key, state_file=state) as second,
     ):
-        for client in first, second:
+        for client in first, second, first, second:
             client.add("limited", 1, prove=True)
         shared.write_bytes(bytes(size))
         second.batch([Put("limited", "0")], prove=True)

@@ -86,6 +86,14 @@ def client(node: Node, proxy: Proxy) -> Iterator[Client]:
         yield client
 
 
+@pytest.fixture
+def unproving(node: Node, proxy: Proxy) -> Iterator[Client]:
+    """A client that knows of its writes only from their receipts."""
+    proxy.has_state_proofs = True
+    with Client(proxy.url, verify=node.verifier_key, prove_writes=False) as client:
+        yield client
+
+
 def take_routes(proxy: Proxy) -> list[str]:
     routes = [f"{call.method} {call.target.partition('?')[0]}" for call in proxy.calls]
     proxy.calls.clear()
@@ -162,6 +170,8 @@ def test_query(client: Client, proxy: Proxy) -> None:
 
 def test_requests_of_writes(client: Client, proxy: Proxy, prefix: str) -> None:
     a, b = f"w/{prefix}a", f"w/{prefix}b"
+    client.put(a, "0")  # The endpoint passes its check.
+    proxy.calls.clear()
     for _ in range(3):
         seq = client.put(a, "1", prove=True).seq
     assert [call.method for call in proxy.calls] == ["PUT"] * 3
@@ -326,7 +336,9 @@ def test_proof_of_another_question(
 
 
 @pytest.mark.parametrize("is_query", [False, True])
-def test_replayed_proof(is_query: bool, client: Client, proxy: Proxy, prefix: str) -> None:
+def test_replayed_proof(is_query: bool, unproving: Client, proxy: Proxy, prefix: str) -> None:
+    client = unproving
+
     def read() -> object:
         return list(client.query("by-n", eq=9)) if is_query else client.get(f"w/{prefix}")
 

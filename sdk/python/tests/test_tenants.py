@@ -152,7 +152,8 @@ def test_requests_of_writes(node: Node, proxy: Proxy, own: str, is_tenant: bool)
     with Client(proxy.url, verify=node.verifier_key, access_key=secret) as client:
         client.put(own + "s", "1", subject="eve", prove=True)
         assert list(client.query("tags", eq="a", allow_incomplete=True))
-        assert len(take_routes(proxy)) <= 4
+        for_check = "/checkpoint", "/v1/proof/consistency"
+        assert len([route for route in take_routes(proxy) if route not in for_check]) <= 4
         client.put(own + "s", "3", if_seq=client.put(own + "s", "2").seq, prove=True)
         client.add(own + "a", 5, prove=True)
         pay("first")
@@ -271,17 +272,20 @@ def test_replayed_or_unsigned_answer(tenant: Client, proxy: Proxy, own: str) -> 
         tenant.get(own + "1")
 
 
-def test_never_goes_back(tenant: Client, proxy: Proxy, own: str) -> None:
+def test_never_goes_back(node: Node, proxy: Proxy, own: str) -> None:
     def move_receipt(call: Call) -> Reply:
         fields = json.loads((reply := call.forward()).body) | {"first_seq": 1 << 40}
         return replace(reply, body=json.dumps(fields).encode())
 
-    proxy.handle = move_receipt
-    tenant.batch([Put(own + "4", "")])
-    proxy.handle = Call.forward
-    for stale in False, True:
-        with pytest.raises(scribe.RollbackError):
-            tenant.get(own + "1", stale=stale)
+    key, secret = node.verifier_key, add_key(node, own, "unused/")
+    proxy.has_state_proofs = True
+    with Client(proxy.url, verify=key, access_key=secret, prove_writes=False) as tenant:
+        proxy.handle = move_receipt
+        tenant.batch([Put(own + "4", "")])
+        proxy.handle = Call.forward
+        for stale in False, True:
+            with pytest.raises(scribe.RollbackError):
+                tenant.get(own + "1", stale=stale)
 
 
 def test_threads_share_a_state_file(node: Node, own: str, tmp_path: Path) -> None:

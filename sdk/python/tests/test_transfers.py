@@ -90,6 +90,7 @@ def wallet(
     verify = None if request.param == "unverified" else node.verifier_key
     with Client(proxy.url, verify=verify, access_key=secret, attempts=2) as client:
         client.get(f"{prefix}ann")  # A verifying client fetches its scope once.
+        client.put(f"{prefix}first", "")  # It also checks its endpoint once.
         proxy.calls.clear()
         yield Wallet(client, admin, proxy, prefix, request.param)
 

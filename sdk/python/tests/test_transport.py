@@ -71,6 +71,7 @@ def test_outcome(proxy: Proxy, replies: list[Reply | None], kind: type[Exception
 
 def test_lost_responses_apply_once(proxy: Proxy, node: Node, prefix: str) -> None:
     with Client(proxy.url, verify=node.verifier_key, attempts=1) as client:
+        client.put(f"{prefix}first", "")  # The endpoint passes its check.
         proxy.handle = lose_response
         with pytest.raises(scribe.OutcomeUnknownError) as caught:
             client.put_stream(prefix, [b"1"])

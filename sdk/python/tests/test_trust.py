@@ -155,7 +155,7 @@ def test_proof_must_reach_its_checkpoint(proxy: Proxy, node: Node, prefix: str) 
 def test_forbidden_proof_causes_no_downgrade(proxy: Proxy, node: Node, prefix: str) -> None:
     forbidden = problem(403, "forbidden")
     proxy.handle = lambda c: forbidden if c.target.startswith("/v1/proof/") else c.forward()
-    with Client(proxy.url, verify=node.verifier_key) as client:
+    with Client(proxy.url, verify=node.verifier_key, prove_writes=False) as client:
         client.put(prefix, "a")
         with pytest.raises(scribe.UnprovableError):
             client.get(prefix)
@@ -183,19 +183,24 @@ def test_ledger_that_has_not_signed_yet(
             assert client.get(prefix)
 
 
+@pytest.mark.parametrize("proves", [False, True])
 @pytest.mark.parametrize("lie", ["altered", "duplicated", "replayed"])
-def test_writer_checks_receipts(proxy: Proxy, node: Node, prefix: str, lie: str) -> None:
+def test_writer_checks_receipts(
+    proxy: Proxy, node: Node, prefix: str, lie: str, proves: bool
+) -> None:
     def deceive(call: Call) -> Reply:
-        if call.method == "POST" and lie == "replayed":
-            return proxy.calls[0].forward()
+        if call.target != "/v1/stream":
+            return call.forward()
+        if lie == "replayed":
+            return next(c for c in proxy.calls if c.target == call.target).forward()
         if lie == "altered":
             call.body = call.body.replace(b"genuine", b"altered")
         reply = call.forward()
-        if call.method == "POST" and lie == "duplicated":
+        if lie == "duplicated":
             reply.body = reply.body.splitlines(keepends=True)[0] * 2
         return reply
 
-    with Client(proxy.url, verify=node.verifier_key) as client:
+    with Client(proxy.url, verify=node.verifier_key, prove_writes=proves) as client:
         writer = client.writer()
         for _ in range(2):
             writer.flush()

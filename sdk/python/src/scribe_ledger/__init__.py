@@ -34,6 +34,7 @@ from ._errors import (
     UnavailableError,
     UnknownKeyError,
     UnprovableError,
+    UnprovenWriteError,
     UnwitnessedError,
     VerificationError,
 )
@@ -151,6 +152,7 @@ __all__ = [
     "UnavailableError",
     "UnknownKeyError",
     "UnprovableError",
+    "UnprovenWriteError",
     "UnwitnessedError",
     "ValueStream",
     "VerificationError",

@@ -113,6 +113,8 @@ class AsyncClient:
         answer_log: A file to which signed answers are appended, so that an audit can check them.
             The logger `scribe_ledger` gets a warning if it stays empty.
         answer_sample: The fraction of the answers to keep, which are chosen at random.
+        prove_writes: With `verify`, every write waits for its proof. If this is False, a receipt is
+            only the server's claim, unless the call has `prove`.
         commit_adds: Makes the record of each add commit to its request, as `verify` always does.
         no_sharing: Gives every call requests of its own, which are sent in its thread or task. By
             default, concurrent transfers may share a request, which lacks their context variables.
@@ -143,6 +145,7 @@ class AsyncClient:
         signed_answers: bool = False,
         answer_log: FileName | None = None,
         answer_sample: float = 1.0,
+        prove_writes: bool = True,
         commit_adds: bool = False,
         no_sharing: bool = False,
     ) -> None:
@@ -182,7 +185,12 @@ class AsyncClient:
         self._reads = verified.reads if verified else Reads(transport)
         self._stale = StaleReads(verified.signed_times if verified else None)
         self._tenants = Tenants(transport)
-        self._writes = Writes(transport, verified.writes if verified else None, commit_adds)
+        self._writes = Writes(
+            transport,
+            verified.writes if verified else None,
+            commit_adds=commit_adds,
+            prove_writes=prove_writes,
+        )
         self._lists = WriteLists(self._writes, verified.rejections if verified else None)
         self._outcomes = Outcomes(transport, self._reads, verified.amounts if verified else None)
 
@@ -236,8 +244,8 @@ class AsyncClient:
 
         With `if_seq`, the key must be live at that version, with `if_exists` at any version, and
         with `if_absent` it must not be live; otherwise ConditionFailedError is raised. Calls with
-        one `idempotency_key` are applied once. `prove` waits for a signed checkpoint and returns a
-        proof in the receipt.
+        one `idempotency_key` are applied once. A verifying client proves the write, and returns
+        the proof in the receipt. `prove` asks for it without `verify` or `prove_writes`.
 
         With `subject`, the value is encrypted, so that `erase` can make it unreadable. Without,
         it inherits the subject of its key, unless `no_subject` is set.
@@ -322,7 +330,8 @@ class AsyncClient:
     ) -> Receipt:
         """Apply all operations or none. Their conditions see the state before the batch.
 
-        `prove` also proves the entries, conditions and balances, and requires `verify`.
+        A verifying client proves the entries, conditions and balances. Without `prove_writes`, it
+        does so only with `prove`.
         """
         call, ops = self._writes.begin_call(idempotency_key), list(ops)
         if not ops:
@@ -665,13 +674,14 @@ class AsyncClient:
         After a conflict the function runs again, so it must have no other effects. If it raises,
         nothing is appended. Of all calls with one `idempotency_key`, at most one appends entries.
 
-        `prove` proves the receipt like that of `batch`, and requires `verify`. If an earlier call
+        The receipt is proven like that of `batch`, which also describes `prove`. If an earlier call
         has committed, the function runs on the state before its entries, and the receipt is
         `committed` if they commit to the function's adds.
         """
         check_int(attempts, "attempts", least=1)
         if prove and not self._trust:
             raise ValueError("proving a transaction requires verify")
+        prove = prove or self._writes.proves_all
         return await transact(self._reads, self._writes, function, idempotency_key, attempts, prove)
 
     def writer(

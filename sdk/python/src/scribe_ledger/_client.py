@@ -132,6 +132,7 @@ class Client:
         signed_answers: bool = False,
         answer_log: FileName | None = None,
         answer_sample: float = 1.0,
+        prove_writes: bool = True,
         commit_adds: bool = False,
         no_sharing: bool = False,
     ) -> None:
@@ -152,6 +153,7 @@ class Client:
             signed_answers=signed_answers,
             answer_log=answer_log,
             answer_sample=answer_sample,
+            prove_writes=prove_writes,
             commit_adds=commit_adds,
             no_sharing=no_sharing,
         )
@@ -184,7 +186,7 @@ class Client:
         After a conflict the function runs again, so it must have no other effects. If it raises,
         nothing is appended. Of all calls with one `idempotency_key`, at most one appends entries.
 
-        `prove` proves the receipt like that of `batch`, and requires `verify`. If an earlier call
+        The receipt is proven like that of `batch`, which also describes `prove`. If an earlier call
         has committed, the function runs on the state before its entries, and the receipt is
         `committed` if they commit to the function's adds.
         """

@@ -122,6 +122,13 @@ class OutcomeUnknownError(ScribeError):
         self.idempotency_key = idempotency_key
 
 
+class UnprovenWriteError(OutcomeUnknownError):
+    """The server reports a write as committed, but no proof of it has arrived in time.
+
+    Only a repeat with `idempotency_key` is safe. It succeeds once the ledger can sign again.
+    """
+
+
 class ConflictError(ScribeError):
     """Every attempt of a transaction conflicted with other writes. Nothing was appended."""
 
@@ -220,8 +227,9 @@ def too_old_for(subject: str) -> ClientTooOldError:
 def no_trusted_endpoint(causes: str) -> UnavailableError:
     return UnavailableError(
         f"this attempt was not applied, because no endpoint presents a trusted checkpoint: {causes}"
-        "; after a restore, give the client the new verifier key, and accept any loss with "
-        "scribe trust accept-loss"
+        "; check that the endpoints and the verifier key belong to the same ledger; after a "
+        "restore, give the client the new verifier key, and accept any loss with scribe trust "
+        "accept-loss"
     )
 
 
@@ -293,6 +301,16 @@ def outcome_unknown(cause: Exception, idempotency_key: str | None) -> OutcomeUnk
     return OutcomeUnknownError(message, idempotency_key)
 
 
+def unproven_write(cause: Exception | str, idempotency_key: str | None) -> UnprovenWriteError:
+    """Return the error of a write that has a receipt, but whose proof has failed with cause."""
+    error = UnprovenWriteError(
+        f"{_UNPROVEN}{cause}{_describe_only_remedy(idempotency_key)}", idempotency_key
+    )
+    if isinstance(cause, Exception):
+        error.__cause__ = cause
+    return error
+
+
 def outcome_forgotten(cause: Exception, idempotency_key: str | None) -> OutcomeUnknownError:
     """Return the error of a resend that came too late for the ledger to recognize it."""
     error = OutcomeUnknownError(
@@ -312,8 +330,10 @@ def transfer_unknown(cause: Exception) -> OutcomeUnknownError:
         # The idempotency key of one batch is of no use to the caller.
         remedy = _describe_remedy(cause.idempotency_key)
         problem = problem.removeprefix(_MAY_BE_APPLIED).removesuffix(remedy)
+        problem = problem.removesuffix(_describe_only_remedy(cause.idempotency_key))
         root = cause.__cause__
-    error = OutcomeUnknownError(f"the outcome of the transfer is unknown: {problem}; repeat it")
+    kind = UnprovenWriteError if isinstance(cause, UnprovenWriteError) else OutcomeUnknownError
+    error = kind(f"the outcome of the transfer is unknown: {problem}; repeat it")
     error.__cause__ = root
     return error
 
@@ -324,6 +344,11 @@ def _describe_remedy(idempotency_key: str | None) -> str:
     return f"; repeat it with idempotency_key={idempotency_key!r}"
 
 
+def _describe_only_remedy(idempotency_key: str | None) -> str:
+    return f"; the only safe repeat is one with idempotency_key={idempotency_key!r}"
+
+
+_UNPROVEN = "the server reports the write as committed, but it could not be proven: "
 _MAY_BE_APPLIED = "the write may have been applied: "
 _ADD_CODES = "bound_violated", "integer_overflow", "not_an_integer", "add_to_subject"
 _CLASS_BY_CODE: dict[str, type[ServerError]] = {

@@ -351,10 +351,10 @@ class AsyncIO:
         return _TaskLock()
 
     def create_event(self) -> Event:
-        return _TaskEvent()
+        return self._blocking.create_event() if _is_blocking.get() else _TaskEvent()
 
     def get_owner(self) -> object:
-        return asyncio.get_running_loop()
+        return self._blocking.get_owner() if _is_blocking.get() else asyncio.get_running_loop()
 
     async def close(self) -> None:
         if generator := self._loop_ends.pop(asyncio.get_running_loop(), None):

@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 from math import inf
 
 from ._client import Client
-from ._errors import ScribeError, UnavailableError
+from ._errors import ScribeError, UnavailableError, UnprovenWriteError
 from ._fork import STATE_LOCK
 from ._io import run
 from ._log import LOGGER_NAME
@@ -120,7 +120,8 @@ class _LogWriter(AsyncWriter):
         self._transport.check_open()
 
         is_queued = self._buffer.enqueue(op)
-        if not is_queued and not self._has_failed:
+        is_healthy = not self._has_failed and not self._buffer.is_proof_missing
+        if not is_queued and is_healthy:
             # The application only logs faster than the timer sends, so it must lose nothing.
             self.flush_or_warn()
             is_queued = self._buffer.enqueue(op)
@@ -141,6 +142,10 @@ class _LogWriter(AsyncWriter):
         super()._flush_unattended(seconds)
         try:
             self._report()
+        except UnprovenWriteError as error:
+            # The error's own message names every key.
+            count, cause = len(error.dropped), error.__cause__
+            self._warn(f"a LogHandler has sent {count} records that it cannot prove: {cause}")
         except ScribeError as error:
             self._warn(f"a LogHandler has lost records: {error}")
         self._forget_if_finished()

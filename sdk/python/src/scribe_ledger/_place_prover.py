@@ -48,6 +48,10 @@ class PlaceProver:
             versions |= found
         return versions
 
+    async def choose(self, consistency: Consistency) -> Choice:
+        """Return the proof that `prove` tries first. No fallback is weaker."""
+        return await self._driver.choose_first("key", "seq", consistency)
+
     async def _attempt(
         self, places: list[Place], consistency: Consistency, choice: Choice
     ) -> Versions | Declined:

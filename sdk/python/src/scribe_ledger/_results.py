@@ -153,8 +153,8 @@ class Receipt(Serializable):
     """The `count` entries that a write appended, starting at `seq`.
 
     A batch of only checks has a count of 0, no time, and the size of the ledger as its seq.
-    `repeated` indicates that a verifying client knew the entries before it sent the write. With
-    `prove`, a put or delete has a portable `proof` for `check_proof`. `balances` has the result of
+    `repeated` indicates that a verifying client knew the entries before it sent the write. A
+    proven put or delete has a portable `proof` for `check_proof`. `balances` has the result of
     each add, in order.
 
     `committed` indicates that the proven record of every add commits to this request. Proven adds

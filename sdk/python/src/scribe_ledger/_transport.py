@@ -12,7 +12,7 @@ from typing import NoReturn, Protocol
 
 import httpx
 
-from ._attempts import RETENTION_HEADER, LinkError, Verdict, decide, is_transient
+from ._attempts import RETENTION_HEADER, LinkError, Verdict, decide
 from ._consistency import LINEARIZABLE, Consistency
 from ._cursor import current_trail
 from ._errors import (
@@ -22,10 +22,8 @@ from ._errors import (
     OutcomeUnknownError,
     ProtocolError,
     RollbackError,
-    ScribeError,
     ServerError,
     UnavailableError,
-    is_distrust,
     no_trusted_endpoint,
     outcome_forgotten,
     outcome_unknown,
@@ -37,12 +35,14 @@ from ._io import IO, Exchange, withhold_body
 from ._log import warn
 from ._route import Route
 from ._streams import Spool, Upload
+from ._suspects import FailedCheckError, Suspects
 from ._time_limit import TimeLimit, is_past_deadline, limit_wait
 from ._watchdog import HangError, Watchdog
 from ._wire import TOO_LARGE, Request, Response, parse_digits, parse_problem, position_header
 
 _MIN_BACKOFF, _MAX_BACKOFF = 0.1, 2.0
 _MAX_RATE_LIMIT_WAIT = 60
+_MAX_SIGNER_WAIT: float = _MAX_RATE_LIMIT_WAIT  # of a call without a deadline
 _SIGNER_ROUNDS = 32  # One endpoint can be a load balancer.
 _MIN_RETENTION = 600
 _MAX_PROBLEM_BYTES = 1 << 20
@@ -61,16 +61,6 @@ _LAG_CODES = "bad_request", "no_route", "key_not_found", "version_not_found"
 _REJECTED_CERTIFICATE = re.compile(r"ALERT_(\w*CERTIFICATE|UNKNOWN_CA)")
 
 
-class FailedCheckError(LinkError):
-    """A proven write was not sent to a suspect endpoint, because its check has failed."""
-
-    def __init__(self, reason: ScribeError) -> None:
-        super().__init__(str(reason), sent="nothing")
-        self.reason = reason
-        self.is_untrusted = is_distrust(reason)
-        self.is_rejected = not is_transient(reason) and not _cannot_sign(reason)
-
-
 class Guard(Protocol):
     """The trust of a verifying client, as far as it decides where a request may go."""
 
@@ -83,6 +73,30 @@ class Guard(Protocol):
 def backoff(attempt: int, least: float = _MIN_BACKOFF, most: float = _MAX_BACKOFF) -> float:
     """Return the wait after a failed attempt, counting from 0."""
     return min(most, least * (1 << min(attempt, 30))) * random.uniform(0.5, 1)
+
+
+class RetryWindow:
+    """Paces the retries of a call that waits for the ledger to sign, however many they are."""
+
+    def __init__(self, layer: IO) -> None:
+        self._io = layer
+        self._waits = 0
+        self._end = math.inf
+
+    async def wait(self) -> bool:
+        """Back off, and report whether time remains for another attempt."""
+        try:
+            if self._waits == 0 and limit_wait(math.inf) == math.inf:
+                self._end = time.monotonic() + _MAX_SIGNER_WAIT
+
+            seconds = backoff(self._waits, _MIN_BACKOFF, _MAX_BACKOFF)
+            self._waits += 1
+            if time.monotonic() + seconds > self._end:
+                return False
+            await self._io.sleep(seconds)
+        except DeadlineExceededError:
+            return False
+        return not is_past_deadline()
 
 
 def is_store_failure(error: Exception) -> bool:
@@ -109,13 +123,13 @@ class Transport:
         self._accepted: int | None = None  # the revision of the credentials that last worked
         self._timeout = timeout
         self._attempts = attempts
+        self.can_retry = attempts > 1
         self._preferred = 0  # the endpoint that the next call tries first
         self._generations = [0] * len(endpoints)  # Each failover increases that of the ledger.
         self._generation = 0
         self.guard: Guard | None = None
         self.has_used_archive = False  # An archive reader has responded to a linearizable request.
-        # Each call of `suspect_endpoints` starts a new set, which voids the checks in flight.
-        self._suspects: set[int] = set()
+        self._suspects = Suspects(layer, len(endpoints), timeout if can_share else 0)
         self._is_closed = False
         self.exit_limit: TimeLimit | None = None  # of the writers' final flush, once it has begun
         self._last_hint = ""  # every page of a list repeats its hint
@@ -150,7 +164,7 @@ class Transport:
 
     def suspect_endpoints(self) -> None:
         """Make each endpoint present a trusted checkpoint before it gets its next proven write."""
-        self._suspects = set(range(len(self.endpoints)))
+        self._suspects.suspect_all()
 
     def forget_generations(self) -> None:
         """Start again after a restore, which may have returned to an earlier generation."""
@@ -221,6 +235,7 @@ class Transport:
         failure: Exception
         rounds = limited = declined = 0
         keyless: list[int] = []  # the endpoints that could not sign in the last round
+        first_checkpoint = RetryWindow(self.io)
         while True:
             for index in self._iterate_round(keyless if declined <= _SIGNER_ROUNDS else []):
                 url = self.endpoints[index]
@@ -251,6 +266,11 @@ class Transport:
                 _check_deadline(failures)
             if all(map(_is_final_check, failures.values())):
                 break  # Only the operator can help, so another round would be in vain.
+            if _awaits_first_checkpoint(failures):
+                if await first_checkpoint.wait():
+                    continue
+                _check_deadline(failures)
+                break
             if isinstance(failure, FailedCheckError):
                 # An endpoint that has passed the check decides how long to wait, and is the cause.
                 sent = (f for f in failures.values() if not isinstance(f, FailedCheckError))
@@ -262,7 +282,7 @@ class Transport:
                 continue
             asked = failure.retry_after if isinstance(failure, ServerError) else 0
             is_limited = isinstance(failure, ServerError) and failure.status == 429
-            if is_limited and 0 < asked <= _MAX_RATE_LIMIT_WAIT - limited and self._attempts > 1:
+            if is_limited and 0 < asked <= _MAX_RATE_LIMIT_WAIT - limited and self.can_retry:
                 limited += asked
                 wait: float = asked
             elif (rounds := rounds + 1) < self._attempts:
@@ -287,15 +307,8 @@ class Transport:
         raise unavailable from failure
 
     async def _clear_suspect(self, endpoint: int) -> None:
-        """Check a suspect endpoint. It would apply a write that the client then cannot prove."""
-        suspects = self._suspects
-        if not self.guard or endpoint not in suspects:
-            return
-        try:
-            await self.guard.check_endpoint(endpoint)
-        except ScribeError as error:
-            raise FailedCheckError(error) from error
-        suspects.discard(endpoint)
+        if self.guard:
+            await self._suspects.clear(endpoint, self.guard.check_endpoint)
 
     def _iterate_round(self, only: list[int]) -> Iterator[int]:
         """Yield each endpoint once. The watchdog may change the preferred one meanwhile."""
@@ -539,6 +552,12 @@ def _is_final_check(error: Exception) -> bool:
     return isinstance(error, FailedCheckError) and (error.is_untrusted or error.is_rejected)
 
 
+def _awaits_first_checkpoint(failures: dict[httpx.URL, Exception]) -> bool:
+    """Report whether no endpoint has passed its check, and one belongs to a new ledger."""
+    checks = [cause for cause in failures.values() if isinstance(cause, FailedCheckError)]
+    return len(checks) == len(failures) and any(check.is_unpublished for check in checks)
+
+
 def _raise_failed_checks(checks: list[FailedCheckError], causes: str) -> NoReturn:
     """Raise the error of a write for which no endpoint has passed the check."""
     for check in checks:
@@ -546,7 +565,7 @@ def _raise_failed_checks(checks: list[FailedCheckError], causes: str) -> NoRetur
             # The write would have failed in the same way, for example with a lost access key.
             raise check.reason
     for check in checks:
-        if not check.is_untrusted:
+        if not check.is_untrusted and not check.is_unpublished:
             raise unchecked_endpoints(causes) from check.reason
     raise no_trusted_endpoint(causes) from checks[0].reason
 

@@ -1,6 +1,8 @@
 """The pin: the newest checkpoint that the client has accepted. `_trust_rules.py` has the rules."""
 
+from collections.abc import Awaitable, Callable
 from contextlib import suppress
+from functools import partial
 
 from ._consistency import LINEARIZABLE, Consistency
 from ._errors import (
@@ -23,7 +25,7 @@ from ._proofs.origin import descends, leads
 from ._proofs.policy import Policy
 from ._proofs.state import State
 from ._results import Checkpoint
-from ._retired import repeat_if_retired
+from ._retired import RetiredSignerError, repeat_if_retired
 from ._shared_hashes import SharedHashes
 from ._statefile import StateFile
 from ._transport import Transport, backoff
@@ -99,7 +101,9 @@ class Trust:
         """
         endpoint = self._transport.preferred
         try:
-            return await self._accept_rereading(seen, consistency, paths)
+            return await self._run_rereading(
+                partial(self._verify_and_pin, seen, consistency, paths)
+            )
         except ScribeError as error:
             if not is_distrust(error):
                 raise
@@ -119,23 +123,39 @@ class Trust:
             self._hashes.publish(proof)
 
     async def check_endpoint(self, endpoint: int) -> None:
-        """Accept the current checkpoint of one endpoint."""
-        there = Consistency(endpoint=endpoint)
-        seen = await self._fetcher.fetch_checkpoint(there, current=True)
-        await self._accept_rereading(seen, there)
+        """Check that one endpoint's published checkpoint is of the trusted ledger and history.
 
-    async def _accept_rereading(
-        self, seen: Checkpoint, consistency: Consistency, paths: Paths | None = None
-    ) -> Checkpoint:
+        That needs no signer and no witness, and the checkpoint may be old.
+        """
+        there = Consistency(endpoint=endpoint)
+        seen = await self._fetcher.fetch_checkpoint(there, current=False)
+        # With this error, the checkpoint is proven to be a prefix of a trusted one.
+        with suppress(RetiredSignerError):
+            await self._run_rereading(partial(self._verify_published, seen, there))
+
+    async def _verify_published(self, seen: Checkpoint, there: Consistency) -> None:
+        if not self._policy:
+            await self._verify_and_pin(seen, there, None)
+            return
+
+        # The checkpoint may lack cosignatures, so it must not become the pin.
+        await self._trusted.check_checkpoint(seen, there)
+        pin = self.pin
+        if pin and pin.origin == seen.origin:
+            await check_same_tree(self._fetcher, pin, seen, there)
+        elif pin:
+            await self._check_across_origins(pin, seen, there)
+
+    async def _run_rereading[T](self, verify: Callable[[], Awaitable[T]]) -> T:
         """Give a rejected checkpoint a second chance if the operator has changed the files."""
         before = self.keys.given, self.era
         try:
-            return await self._verify_and_pin(seen, consistency, paths)
+            return await verify()
         except ScribeError:
             self.reread()
             if (self.keys.given, self.era) == before:
                 raise
-        return await self._verify_and_pin(seen, consistency, paths)
+        return await verify()
 
     async def _verify_and_pin(
         self, seen: Checkpoint, consistency: Consistency, paths: Paths | None

@@ -104,6 +104,7 @@ class Verification:
             transport.credentials,
             inclusions,
             keys,
+            places,
             answers,
             plain,
             appended,

@@ -14,15 +14,18 @@ from ._errors import (
     NotFoundError,
     OutcomeUnknownError,
     ProtocolError,
+    ScribeError,
     ServerError,
     VerificationError,
     outcome_forgotten,
     outcome_unknown,
+    unproven_write,
 )
 from ._operations import Operation, encode_fields, has_condition
 from ._own_writes import Pending
+from ._unproven import is_missing_proof
 from ._wire import TOO_LARGE, Request, Response, parse_failure, parsing
-from ._write_checks import Claim, parse_claim
+from ._write_checks import Claim, WriteChecks, is_about_key, parse_claim
 from ._writes import INHERIT_HEADER, Writes, generate_idempotency_key, unjustified
 
 type Outcome = Claim | ServerError
@@ -42,6 +45,7 @@ class WriteBuffer:
         self._max_request_bytes = 2 * _MAX_BYTES  # shrinks after a 413
         self._unknown: set[str] = set()  # the idempotency keys of operations that may be applied
         self._first_unknown: Instant | None = None  # when the first of those was sent
+        self.is_proof_missing = False  # for the latest request
         self._clear()
 
     def __len__(self) -> int:
@@ -75,7 +79,7 @@ class WriteBuffer:
             # If the check fails, the operations stay in the buffer although they were applied.
             self._mark_unknown(range(len(results)), attempts)
             ops = [op for op, _, _ in self._items[: len(results)]]
-            await self._check(ops, results)
+            await self._check(ops, results, attempts)
         except OutcomeUnknownError:
             self._may_be_applied = True
             raise
@@ -185,7 +189,8 @@ class WriteBuffer:
         )
         request.attempts = attempts
         request.on_break = mark_sent_lines
-        request.is_proven = any(op.subject for op, _, _ in self._items[: len(lines)])
+        has_subject = any(op.subject for op, _, _ in self._items[: len(lines)])
+        request.is_proven = self._writes.proves_all or has_subject
         try:
             await transport.send(request)
         except (AddRejectedError, ConditionFailedError, NotFoundError) as rejection:
@@ -199,27 +204,78 @@ class WriteBuffer:
                 self._mark_unknown(range(len(lines)), attempts)
         return outcomes
 
-    async def _check(self, ops: list[Operation], outcomes: list[Result]) -> None:
-        if not (checks := self._writes.checks):
+    async def _check(self, ops: list[Operation], results: list[Result], attempts: Attempts) -> None:
+        """Verify the results, and replace those whose proof is missing with errors."""
+        checks = self._writes.checks
+        if not checks:
             return
-        encrypted = (
-            outcome.appended(op)
-            for op, outcome in zip(ops, outcomes, strict=True)
-            if isinstance(outcome, Claim) and (op.subject or outcome.is_encrypted)
-        )
-        await checks.prove_encrypted(encrypted, None)
-        claims = [outcome for outcome in outcomes if isinstance(outcome, Claim)]
-        is_plain = len(claims) == len(outcomes) and not self._guarded
-        keys, known = [key for _, key, _ in self._items[: len(ops)]], self._known[: len(ops)]
-        if is_plain and checks.accept_in_bulk(ops, keys, claims, checks.own.size_before(known[-1])):
+
+        claims = {i: result for i, result in enumerate(results) if isinstance(result, Claim)}
+        missing = None
+        try:
+            if self._writes.proves_all:
+                proofs = await checks.prove_together([(ops[i], c) for i, c in claims.items()])
+                for (i, claim), proven in zip(claims.items(), proofs, strict=True):
+                    results[i] = claim._replace(proven=proven)
+            else:
+                encrypted = (i for i, c in claims.items() if ops[i].subject or c.is_encrypted)
+                await checks.prove_encrypted((claims[i].appended(ops[i]) for i in encrypted), None)
+        except ScribeError as error:
+            missing = self._require_missing(error)
+
+        await self._check_receipts(checks, ops, claims)
+        if missing:
+            repeat_until = attempts.compute_repeat_until(is_forgotten=False)
+            for i in claims:
+                unproven = unproven_write(missing, self._items[i][1])
+                unproven.repeat_until = repeat_until
+                results[i] = unproven
+
+        for i, result in enumerate(results):
+            if not isinstance(result, ServerError) or not is_about_key(result):
+                continue
+
+            # After one missing proof, each rejection would spend its own retries in vain.
+            missing = missing or await self._check_rejection(checks, i, result)
+            if missing:
+                unknown = outcome_unknown(missing, self._items[i][1])
+                unknown.__cause__ = missing
+                results[i] = unknown
+        self.is_proof_missing = missing is not None
+
+    async def _check_receipts(
+        self, checks: WriteChecks, ops: list[Operation], claims: dict[int, Claim]
+    ) -> None:
+        keys = [key for _, key, _ in self._items[: len(ops)]]
+        is_plain = len(claims) == len(ops) and not self._guarded
+        known_size = checks.own.size_before(self._known[len(ops) - 1])
+        if is_plain and checks.accept_in_bulk(ops, keys, list(claims.values()), known_size):
             return
-        for op, key, before, outcome in zip(ops, keys, known, outcomes, strict=True):
-            if isinstance(outcome, Claim):
-                await checks.check_receipt(before._replace(idempotency_key=key), op, outcome)
-            elif isinstance(outcome, OutcomeUnknownError):
-                continue  # It claims nothing.
-            elif not await checks.is_justified(outcome, [op], checks.own.size_before(before)):
-                raise unjustified(outcome, self._writes.transport)
+
+        for i, claim in claims.items():
+            write = self._known[i]._replace(idempotency_key=keys[i])
+            await checks.check_receipt(write, ops[i], claim)
+
+    async def _check_rejection(
+        self, checks: WriteChecks, index: int, rejection: ServerError
+    ) -> ScribeError | None:
+        """Prove the rejection of an operation, or return why its proof is missing."""
+        op, _, _ = self._items[index]
+        since = checks.own.size_before(self._known[index])
+        try:
+            is_justified = await checks.is_justified(rejection, [op], since)
+        except ScribeError as error:
+            return self._require_missing(error)
+
+        if not is_justified:
+            raise unjustified(rejection, self._writes.transport)
+        return None
+
+    def _require_missing(self, error: ScribeError) -> ScribeError:
+        """Return the error of a missing proof. Raise any other, which keeps the operations."""
+        if not self._writes.proves_all or not is_missing_proof(error):
+            raise error
+        return error
 
     def _clear(self) -> None:
         self._items: list[tuple[Operation, str, bytes]] = []  # with the idempotency key and line

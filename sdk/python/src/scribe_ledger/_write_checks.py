@@ -25,6 +25,7 @@ from ._inclusion_prover import InclusionProver
 from ._key_prover import KeyProver
 from ._operations import BALANCE_TYPE, Operation, PutOrRead, RangeCheck, has_condition
 from ._own_writes import OwnWrites, Pending
+from ._place_prover import Place, PlaceProver
 from ._proof_choice import INCLUSION
 from ._proofs.answer import Included
 from ._proofs.inclusion import check_portable
@@ -52,6 +53,7 @@ class Claim(NamedTuple):
     proof: str | None
     is_encrypted: bool
     consistency: list[bytes]  # between the requested size and the proof's checkpoint
+    proven: Proven | None = None  # set by a writer that has proven the claim
 
     def appended(self, op: Operation, spool: Spool | None = None) -> Appended:
         return Appended(op, self.seq, self.time, spool, self.is_encrypted)
@@ -77,6 +79,7 @@ class WriteChecks:
         credentials: Credentials,
         inclusions: InclusionProver,
         keys: KeyProver,
+        places: PlaceProver,
         answers: Answers,
         reads: Reads,
         appended: AppendedChecks,
@@ -89,6 +92,7 @@ class WriteChecks:
         self._credentials = credentials
         self._inclusions = inclusions
         self._keys = keys
+        self._places = places
         self.answers = answers
         self._reads = reads
         self._appended = appended
@@ -136,6 +140,36 @@ class WriteChecks:
         """Prove the writes that have a subject, because their receipts cannot be recomputed."""
         await self._appended.prove([w for w in writes if shown or w.is_encrypted], shown)
 
+    async def prove_together(self, writes: list[tuple[Operation, Claim]]) -> list[Proven]:
+        """Prove the entries and the conditions of independent writes, in few requests."""
+        if not writes:
+            return []
+
+        records = await self._appended.prove([claim.appended(op) for op, claim in writes], None)
+        for (_, claim), record in zip(writes, records, strict=True):
+            require(record.leaf == claim.leaf, "the receipt is that of another entry")
+        for principal in {record.principal for record in records}:
+            self.check_principal(principal, is_proven=False)
+
+        size = max(record.seq for record in records) + 1
+        under = self._trust.pin
+        if not under or under.size < size:
+            under = await self._trust.fetch_current(LINEARIZABLE, size)
+
+        included = INCLUSION.to_proven(under)
+        conditional = [(op, Place(claim.seq, op.key)) for op, claim in writes if has_condition(op)]
+        if not conditional:
+            return [included] * len(writes)
+
+        choice = await self._places.choose(LINEARIZABLE)
+        states = await self._places.prove((place for _, place in conditional), LINEARIZABLE)
+        for op, place in conditional:
+            require(_holds(op, states[place]), "the write was applied although a condition failed")
+        return [
+            choice.to_proven(under, claim.seq) if has_condition(op) else included
+            for op, claim in writes
+        ]
+
     def accept_in_bulk(
         self, ops: list[Operation], keys: list[str], claims: list[Claim], known_size: int
     ) -> bool:
@@ -143,7 +177,7 @@ class WriteChecks:
         principal = claims[0].principal
         self.check_principal(principal, is_proven=False)
         micros = {time: to_micros(time) for time in {claim.time for claim in claims}}
-        for op, (seq, time, size, _, leaf, _, is_encrypted, _) in zip(ops, claims, strict=True):
+        for op, (seq, time, size, _, leaf, _, is_encrypted, *_) in zip(ops, claims, strict=True):
             fields = op.key, op.content_type.encode(), principal, len(op.value)
             computed = compute_leaf(PUT, seq, micros[time], *fields, sha256(op.value).digest())
             is_unpredictable = op.subject or (is_encrypted and op.can_inherit)
@@ -204,7 +238,7 @@ class WriteChecks:
 
         With since, any state that the key had from that ledger size on suffices.
         """
-        if not isinstance(rejection, AddRejectedError | ConditionFailedError | NotFoundError):
+        if not is_about_key(rejection):
             return True
         index = rejection.op_index or 0
         require(0 <= index < len(ops), "the rejection names no operation of the request")
@@ -310,6 +344,11 @@ class WriteChecks:
             return False
         record = (await self.answers.fetch([seq])).records.get(seq)
         return bool(record and record.is_client and record.key in check.keys)
+
+
+def is_about_key(rejection: object) -> bool:
+    """Report whether a rejection is a statement about a key, which must be proven like a read."""
+    return isinstance(rejection, AddRejectedError | ConditionFailedError | NotFoundError)
 
 
 def _has_uncommitted_add(writes: list[Operation], records: list[Record]) -> bool:

@@ -19,8 +19,10 @@ from ._errors import (
     OutcomeUnknownError,
     ScribeError,
     ServerError,
+    UnprovenWriteError,
     is_distrust,
     outcome_unknown,
+    unproven_write,
 )
 from ._list_rejections import Rejection, RejectionChecks
 from ._operations import Add, Operation, PutOrRead, encode_batch
@@ -28,6 +30,7 @@ from ._outage import Outage
 from ._own_writes import Pending
 from ._proof_fetcher import MAX_PROOF_BYTES
 from ._results import Receipt
+from ._unproven import is_missing_proof
 from ._wire import Request, build_target
 from ._writes import Writes, generate_idempotency_key, name_rejected_add, parse_batch_receipt
 
@@ -109,7 +112,9 @@ class WriteLists:
             for batch, reply in zip(listed, replies, strict=True):
                 await self._accept_reply(batch, reply, outage)
 
-    async def send_alone(self, batch: ListedBatch, outage: Outage) -> None:
+    async def send_alone(
+        self, batch: ListedBatch, outage: Outage, unproven: UnprovenWriteError | None = None
+    ) -> None:
         """Send a batch with the client's retries, and set its result."""
         try:
             outage.check(needs_key_store=batch.has_subject)
@@ -119,6 +124,7 @@ class WriteLists:
                 batch.ops,
                 prove=bool(self._checks),
                 retries_stores=not outage.has_store_failed,
+                unproven=unproven,
             )
         except ScribeError as error:
             batch.fail(error, outage)
@@ -183,7 +189,7 @@ class WriteLists:
             if reply.error:
                 outage.observe(reply.error)
         elif reply.error:
-            batch.fail(reply.error, outage)
+            await self._resend_or_fail(batch, reply.error, outage)
         else:
             await self._accept_receipt(batch, reply.item, reply.attached, outage)
 
@@ -213,7 +219,16 @@ class WriteLists:
                 )
             batch.result = receipt
         except ScribeError as error:
+            await self._resend_or_fail(batch, error, outage)
+
+    async def _resend_or_fail(self, batch: ListedBatch, error: ScribeError, outage: Outage) -> None:
+        """Handle the failed proof of a batch that has a receipt."""
+        if outage.cause or not is_missing_proof(error):
             batch.fail(error, outage)
+        elif self._transport.can_retry:
+            await self.send_alone(batch, outage, unproven_write(error, batch.call.key))
+        else:
+            batch.fail(unproven_write(error, batch.call.key), outage)
 
 
 def _accept_problem(batch: ListedBatch, problem: ServerError) -> None:

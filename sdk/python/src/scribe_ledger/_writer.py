@@ -77,6 +77,9 @@ class AsyncWriter:
     OutcomeUnknownError, even with `on_result`. So it does if the ledger may have forgotten the
     first attempt. The error lists such operations in `dropped`, and the writer sends the others.
 
+    A verifying client proves the operations of each request together. If that proof is missing,
+    they are dropped in the same way, with an UnprovenWriteError.
+
     A writer is for one thread or task at a time. A logging handler may fill it.
     """
 
@@ -419,7 +422,7 @@ class AsyncWriter:
         errors: list[tuple[Operation, ScribeError]] = []
         for op, result in results:
             if self._on_result and not isinstance(result, OutcomeUnknownError):
-                reported = Receipt(result.seq, result.time) if isinstance(result, Claim) else result
+                reported = _to_receipt(result) if isinstance(result, Claim) else result
                 # At exit, slow callbacks must not use up the time of the next writer's flush.
                 with refund_time(self._transport.exit_limit):
                     self._on_result(decode_key(op.key), reported)
@@ -434,6 +437,10 @@ class AsyncWriter:
                 error.dropped = _list_dropped(errors)
                 error.args = (f"{error}{_describe_dropped(error.dropped)}",)
             raise error
+
+
+def _to_receipt(claim: Claim) -> Receipt:
+    return Receipt(claim.seq, claim.time, proven=claim.proven)
 
 
 def _list_dropped(results: Iterable[tuple[Operation, object]]) -> tuple[tuple[str, str], ...]:

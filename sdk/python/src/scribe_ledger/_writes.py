@@ -4,8 +4,10 @@ import json
 import os
 from collections.abc import Sequence
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
+from ._attempts import Attempts
 from ._balances import MAX_BALANCE_BYTES
 from ._calls import Call, Calls
 from ._encoding import clean_header, decode_key, parse_time
@@ -16,9 +18,12 @@ from ._errors import (
     ProtocolError,
     ScribeError,
     ServerError,
+    UnavailableError,
+    UnprovenWriteError,
     VerificationError,
     outcome_unknown,
     server_error,
+    unproven_write,
 )
 from ._operations import Operation, encode_batch
 from ._own_writes import Pending
@@ -26,6 +31,7 @@ from ._proof_fetcher import MAX_PROOF_BYTES
 from ._results import Receipt
 from ._streams import Spool
 from ._transport import Transport
+from ._unproven import is_missing_proof, repeat_until_proven
 from ._wire import Params, Request, Response, build_target, parse_uint, parsing, position_header
 from ._write_checks import WriteChecks, parse_claim
 
@@ -44,8 +50,16 @@ def clean_idempotency_key(key: str) -> str:
 
 
 class Writes:
-    def __init__(self, transport: Transport, checks: WriteChecks | None, commit_adds: bool) -> None:
+    def __init__(
+        self,
+        transport: Transport,
+        checks: WriteChecks | None,
+        *,
+        commit_adds: bool,
+        prove_writes: bool,
+    ) -> None:
         self.transport, self.checks = transport, checks
+        self.proves_all = prove_writes and checks is not None
         self.calls = Calls()
         self.commit_header = {"X-Scribe-Commit": "1"} if checks or commit_adds else {}
 
@@ -90,7 +104,9 @@ class Writes:
         """Send a put or a delete. A spool replaces the value."""
         with self.calls.track(call):
             await self._check_key(call)
-            return await self._write(call, op, prove, spool)
+            write = self.begin_write(call.key, may_repeat=not call.is_new_key)
+            send = partial(self._write, call, write, op, prove or self.proves_all, spool)
+            return await repeat_until_proven(self.transport, send)
 
     async def batch(
         self,
@@ -103,15 +119,24 @@ class Writes:
         with self.calls.track(call):
             await self._check_key(call)
             write = self.begin_write(call.key, may_repeat=not call.is_new_key)
+            prove = prove or self.proves_all
             return await self.send_batch(call, write, ops, prove=prove, position=position)
 
-    async def _write(self, call: Call, op: Operation, prove: bool, spool: Spool | None) -> Receipt:
+    async def _write(
+        self,
+        call: Call,
+        write: Pending,
+        op: Operation,
+        prove: bool,
+        spool: Spool | None,
+        attempts: Attempts,
+    ) -> Receipt:
         # A server or proxy that ignored the header would store plaintext, but not on this route.
         route = "/v1/erasable/" if op.subject else "/v1/kv/"
         params: Params = {"wait": "checkpoint"} if prove else {}
         if attached := self.checks and self.checks.attach():
             params |= await attached.request([op], prove, "encrypted")
-        request = Request(op.kind.upper(), build_target(route, op.key, params))
+        request = Request(op.kind.upper(), build_target(route, op.key, params), attempts=attempts)
         if op.kind == "put":
             request.body = spool or op.value
         if op.content_type:
@@ -127,7 +152,6 @@ class Writes:
         if op.if_absent:
             request.headers["If-None-Match"] = "*"
         self._identify(request, call)
-        write = self.begin_write(call.key, may_repeat=not call.is_new_key)
         request.is_proven = prove or bool(op.subject)
         response = await self._send(request, call, write, [op])
         try:
@@ -136,7 +160,12 @@ class Writes:
                 claim = parse_claim(fields)
             if prove and not claim.proof:
                 cause = fields.get("proof_missing", "no reason was given")
-                raise ProtocolError(f"the receipt has no proof: {cause!r:.200}")
+                missing = f"the receipt has no proof: {cause!r:.200}"
+                if not self.checks:
+                    raise ProtocolError(missing)
+                # A forged receipt must fail immediately, and not pass for an outage of the signer.
+                await self.checks.check_receipt(write, op, claim, spool)
+                raise UnavailableError(missing)
             if self.checks and attached:
                 await attached.receive(fields)
                 if not claim.proof:
@@ -146,7 +175,7 @@ class Writes:
                 receipt = Receipt(claim.seq, claim.time, proof=claim.proof)
             return _mark_replay(receipt, response)
         except Exception as error:  # No failure after a receipt may look like a rejection.
-            raise self._unknown(write, error) from error
+            raise self._unproven(write, error, prove) from error
 
     async def send_batch(
         self,
@@ -157,8 +186,22 @@ class Writes:
         prove: bool,
         position: str | None = None,
         retries_stores: bool = True,
+        unproven: UnprovenWriteError | None = None,
     ) -> Receipt:
         """Like `batch`, but the caller accounts for the earlier attempts of the write."""
+        send = partial(self._batch, call, write, ops, prove, position, retries_stores)
+        return await repeat_until_proven(self.transport, send, unproven)
+
+    async def _batch(
+        self,
+        call: Call,
+        write: Pending,
+        ops: Sequence[Operation],
+        prove: bool,
+        position: str | None,
+        retries_stores: bool,
+        attempts: Attempts,
+    ) -> Receipt:
         headers = (
             position_header(position) | {"Content-Type": "application/json"} | self.commit_header
         )
@@ -167,6 +210,7 @@ class Writes:
         target = build_target("/v1/batch", params=params)
         request = Request("POST", target, headers, encode_batch(ops), retries_stores=retries_stores)
         self._identify(request, call)
+        request.attempts = attempts
         request.is_write = any(op.kind != "check" for op in ops)
         request.is_proven = prove or any(op.subject for op in ops)
         response = await self._send(request, call, write, ops)
@@ -179,7 +223,7 @@ class Writes:
         except Exception as error:  # No failure after a receipt may look like a rejection.
             if not request.is_write:
                 raise
-            raise self._unknown(write, error) from error
+            raise self._unproven(write, error, prove) from error
 
     async def find_outcome(self, idempotency_key: str) -> Receipt | None:
         """Look up what a write appended. No proof covers the response."""
@@ -235,6 +279,14 @@ class Writes:
                     raise
                 raise self._unknown(write, error) from error
             since = self.checks.own.known_size
+
+    def _unproven(self, write: Pending, cause: Exception, prove: bool) -> OutcomeUnknownError:
+        """Return the error of a write whose receipt has arrived, but is not accepted."""
+        if not prove or not self.checks or not is_missing_proof(cause):
+            return self._unknown(write, cause)
+
+        self.checks.own.keep_unsettled(write)
+        return unproven_write(cause, write.idempotency_key)
 
     def _unknown(self, write: Pending, cause: Exception) -> OutcomeUnknownError:
         if self.checks:
