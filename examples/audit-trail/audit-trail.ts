@@ -66,7 +66,7 @@ async function record(tenant: string, id: number, event: AuditEvent) {
     batch.push({ ...put, key: `${tenant}/targets/${id}/${n}`, json: link });
   }
   try {
-    await backend.batch(batch, { prove: true });
+    await backend.batch(batch);
   } catch (error) {
     if (!(error instanceof ConditionFailedError)) throw error;
   }

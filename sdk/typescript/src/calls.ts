@@ -64,14 +64,16 @@ export class Calls {
     Object.assign(error, { idempotencyKey: toText(key.idempotencyKey), repeatUntil });
   }
 
-  /** Runs one write. After a rejection, `body` may send it again as part of the same call. */
+  /** Runs one write. After a rejection or a receipt, `body` may send it again as part of the same call. */
   async run(call: Call, send: Send, body: (send: Send) => Promise<Claim>): Promise<Claim> {
     const { key, began } = call;
     let isUnknown = false;
+    let firstSent: Instant | undefined;
     const tracking: Tracking = {
       earlier: call.earlier,
       onSend: (sentAt) => {
         call.firstSent ??= sentAt;
+        firstSent ??= sentAt;
       },
       onFailure: ({ failure, response, wasRepeated }, { outcome }) => {
         isUnknown ||= outcome !== "not_applied";
@@ -81,7 +83,11 @@ export class Calls {
     const sendCounted: Send = async (proofs) => {
       for (let resends = 0; ; resends++) {
         try {
-          return await send(proofs, { ...tracking, rejections: call.rejections });
+          const claim = await send(proofs, { ...tracking, rejections: call.rejections });
+          // A request after a receipt is a resend, which must state its age.
+          tracking.wasUncertain = true;
+          tracking.uncertainSince = firstSent;
+          return claim;
         } catch (error) {
           if (!(error instanceof ServerError) || !error.rejections) throw error;
           const { count, ageMs } = error.rejections;

@@ -7,13 +7,15 @@ import {
   OutcomeUnknownError,
   ProtocolError,
   ServerError,
+  UnprovenWriteError,
+  check,
   forgottenOutcome,
   isRejection,
 } from "./errors.js";
 import type { Exchange } from "./http/exchange.js";
 import { type Attempt, decide } from "./http/outcome.js";
 import { errorOfProblem } from "./http/problem.js";
-import { type Instant, readClocks } from "./http/resend.js";
+import { type Instant, endOfRetention, readClocks } from "./http/resend.js";
 import type { Request, Transport } from "./http/transport.js";
 import {
   INHERIT_HEADER,
@@ -23,9 +25,12 @@ import {
   isEncrypted,
 } from "./operation.js";
 import { type Appended, type Digest, proveAppended } from "./proven/appended.js";
-import { isJustified } from "./proven/conditions.js";
+import { chooseForConditions } from "./proven/attached.js";
+import { holds, isJustified } from "./proven/conditions.js";
 import { proofFailure } from "./proven/failure.js";
+import { provePlaces } from "./proven/places.js";
 import type { Prover } from "./proven/prover.js";
+import { isMissingProof } from "./proven/unproven.js";
 import { digestOf, forgiveFailover, unjustified, verifyReceipt } from "./proven/writes.js";
 import { type Claim, parsePlainReceipt, parseReceipt, randomKey } from "./writes.js";
 
@@ -131,7 +136,7 @@ export class ChunkSender {
         onSend: (sentAt) => attempts.begin(sentAt),
         onFailure: (attempt) => attempts.fail(attempt),
       },
-      isProven: items.some(({ op }) => op.subject),
+      isProven: !!prover?.provesWrites || items.some(({ op }) => op.subject),
     };
 
     let isAnswered = false;
@@ -140,8 +145,13 @@ export class ChunkSender {
         attempts.read(exchange),
       );
       isAnswered = true;
-      if (prover) await verifyOutcomes(prover, chunk, chunk.known, outcomes, context);
-      return outcomes.map((outcome, i) => attempts.judge(items[i], outcome));
+      const missing =
+        prover && (await verifyOutcomes(prover, chunk, chunk.known, outcomes, context));
+      return outcomes.map((outcome, i) =>
+        missing?.has(outcome)
+          ? attempts.giveUp(items[i], outcome, missing.get(outcome), transport.retention())
+          : attempts.judge(items[i], outcome),
+      );
     } catch (error) {
       // Results that are not verified are only claims. So is a rejection of the whole request,
       // because only an operation can be rejected in that way.
@@ -256,6 +266,15 @@ class StreamAttempts {
     return outcome === "unknown" ? new OutcomeUnknownError(idempotencyKey, result) : result;
   }
 
+  /** Returns the error of an operation whose outcome lacks its proof. */
+  giveUp(item: Item, outcome: Outcome, cause: unknown, retention: string): OutcomeUnknownError {
+    const Class = outcome instanceof ServerError ? OutcomeUnknownError : UnprovenWriteError;
+    const error = new Class(item.idempotencyKey, proofFailure(cause));
+    const sentAt = item.uncertainSince ?? this.sentAt;
+    if (sentAt) error.repeatUntil = new Date(endOfRetention({ sentAt, retention }));
+    return error;
+  }
+
   /** Notes that the node has ended the stream after `count` results, and applied no others. */
   private noteEnd(exchange: Exchange, count: number, error: ServerError): void {
     const { outcome } = decide({ response: error, wasRepeated: this.wasRepeated });
@@ -266,19 +285,20 @@ class StreamAttempts {
   }
 }
 
+/** Verifies the outcomes. Returns those whose proof is missing, each with the cause. */
 async function verifyOutcomes(
   prover: Prover,
   chunk: Chunk,
   known: bigint,
   outcomes: Outcome[],
   context: CallOptions,
-): Promise<void> {
-  const encrypted: Appended[] = [];
+): Promise<Map<Outcome, unknown>> {
+  const written: Written[] = [];
+  const rejected: [Operation, ServerError][] = [];
   for (let i = 0; i < outcomes.length; i++) {
     const [{ op, idempotencyKey, digest = digestOf(op) }, outcome] = [chunk.items[i], outcomes[i]];
     if (outcome instanceof ServerError) {
-      if (isRejection(outcome) && !(await isJustified(prover, outcome, [op], known, context)))
-        throw unjustified(prover);
+      if (isRejection(outcome)) rejected.push([op, outcome]);
       continue;
     }
     const pending = { idempotencyKey, known, era: chunk.era ?? 0, mayRepeat: false };
@@ -288,7 +308,56 @@ async function verifyOutcomes(
     }
     verifyReceipt(prover, pending, [op], digest, outcome);
     prover.known.own.record(pending, [op.key], outcome);
-    if (isEncrypted(op, outcome.encrypted)) encrypted.push({ ...outcome, op, digest });
+    if (prover.provesWrites || isEncrypted(op, outcome.encrypted))
+      written.push({ op, digest, seq: outcome.seq, time: outcome.time, claim: outcome });
   }
-  await proveAppended(prover, encrypted, context);
+
+  const missing = new Map<Outcome, unknown>();
+  let failure: { cause: unknown } | undefined;
+  const prove = async (subjects: Outcome[], step: () => Promise<unknown>) => {
+    try {
+      // After one missing proof, each further step would spend its own retries in vain.
+      if (!failure) await step();
+    } catch (cause) {
+      // Any other error keeps the operations queued.
+      if (!prover.provesWrites || !isMissingProof(cause, context)) throw cause;
+      failure = { cause };
+    }
+    if (failure) for (const outcome of subjects) missing.set(outcome, failure.cause);
+  };
+
+  const claims = written.map(({ claim }) => claim);
+  await prove(claims, () => proveWritten(prover, written, context));
+  for (const [op, rejection] of rejected) {
+    await prove([rejection], async () => {
+      if (!(await isJustified(prover, rejection, [op], known, context))) throw unjustified(prover);
+    });
+  }
+  return missing;
+}
+
+interface Written extends Appended {
+  claim: Claim;
+}
+
+/** Proves the entries of a request together and, unless the client has opted out, their conditions. */
+async function proveWritten(prover: Prover, written: Written[], context: CallOptions) {
+  const records = await proveAppended(prover, written, context);
+  if (!prover.provesWrites) return;
+
+  const areSame = written.every(({ claim }, i) => claim.entry?.leaf === records[i].leaf);
+  check(areSame, "the receipt is that of another entry");
+
+  const conditional = written.filter(({ op }) => hasCondition(op));
+  if (conditional.length > 0) {
+    await prover.access.load(context);
+    const places = conditional.map(({ op, seq }) => ({ key: op.key, before: seq }));
+    const preceding = await provePlaces(prover, places, context);
+    const allHold = conditional.every(({ op }, i) => holds(op, preceding[i]));
+    check(allHold, "the write was accepted although a condition did not hold");
+
+    const isSigned = !!chooseForConditions(prover.access)?.guarantee.signed;
+    for (const { claim } of conditional) claim.signed = isSigned;
+  }
+  for (const { claim } of written) claim.proven = true;
 }

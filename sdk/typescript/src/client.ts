@@ -451,7 +451,7 @@ export class Client extends Closable {
     options: TransactOptions = {},
   ): Promise<TransactResult<T>> {
     checkOptions(options, KNOWN.transact);
-    const { prove } = options;
+    const prove = this.#shouldProve(options.prove);
     checkArgument(this.#verifies || !prove, "a transaction with prove requires the option verify");
     return transact(
       this.#transport,
@@ -460,7 +460,7 @@ export class Client extends Closable {
       this.#calls,
       (ops, call, context) => this.#writeBatch(ops, call, context, prove),
       body,
-      options,
+      { ...options, prove },
     );
   }
 
@@ -782,13 +782,18 @@ export class Client extends Closable {
     });
   }
 
+  #shouldProve(isRequested?: boolean): boolean {
+    return !!isRequested || !!this.#prover?.provesWrites;
+  }
+
   async #writeOne(
     op: Operation,
     options: WriteOptions,
     call = this.#calls.begin(options.idempotencyKey),
     upload?: ValueUpload,
   ): Promise<Receipt> {
-    const { prove = false, signal } = options;
+    const { signal } = options;
+    const prove = this.#shouldProve(options.prove);
     const { key } = call;
     const send =
       isDotSegment(op.key) && !upload
@@ -801,8 +806,9 @@ export class Client extends Closable {
     ops: Operation[],
     call: Call,
     context: Context,
-    prove = false,
+    isRequested?: boolean,
   ): Promise<BatchReceipt> {
+    const prove = this.#shouldProve(isRequested);
     checkArgument(
       this.#verifies || !prove,
       "an add or a batch with prove requires the option verify",

@@ -168,6 +168,23 @@ export class OutcomeUnknownError extends ScribeError {
   }
 }
 
+/**
+ * The server reports a write as committed, but no proof of it has arrived in time. Only a repeat with
+ * `idempotencyKey` is safe. It succeeds once the ledger can sign again.
+ */
+export class UnprovenWriteError extends OutcomeUnknownError {
+  override name = "UnprovenWriteError";
+
+  /** A transfer has no idempotency key, because its own key identifies it. */
+  constructor(idempotencyKey: string | undefined, cause: unknown, reason = messageOf(cause)) {
+    super(idempotencyKey, cause);
+    const remedy = idempotencyKey
+      ? `the only safe repeat is one with idempotencyKey "${idempotencyKey}"`
+      : "repeat the transfer";
+    this.message = `the server reports the write as committed, but it could not be proven: ${reason}; ${remedy}`;
+  }
+}
+
 /** Returns the error of a write whose resend came too late. */
 export function forgottenOutcome(key: string | undefined, cause: unknown): OutcomeUnknownError {
   const remedy =

@@ -39,6 +39,7 @@ export {
   UnavailableError,
   UnknownKeyError,
   UnprovableError,
+  UnprovenWriteError,
   UnwitnessedError,
   VerificationError,
 } from "./errors.js";

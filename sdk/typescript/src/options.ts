@@ -34,6 +34,11 @@ export interface ClientOptions extends TransportOptions {
   answerLog?: (line: string) => unknown;
   /** The fraction of the answers that `answerLog` receives, chosen at random. The default is 1. */
   answerSample?: number;
+  /**
+   * With `verify`, every write waits for its proof. If this is false, a receipt is only the server's
+   * claim, unless the call has `prove`.
+   */
+  proveWrites?: boolean;
   /** Makes the record of each add commit to its request, as `verify` always does. */
   commitAdds?: boolean;
 }
@@ -245,7 +250,7 @@ export interface Condition {
 export interface WriteOptions extends CallOptions {
   /** Identifies the write, which is applied once however often it is sent. It has 1 to 64 bytes. */
   idempotencyKey?: string;
-  /** Waits for a proof of the write. With `verify`, also proves its entries and conditions. */
+  /** Asks for a proof although the client has `proveWrites: false`, or no `verify`. */
   prove?: boolean;
 }
 
@@ -339,6 +344,7 @@ export const KNOWN = {
     "verify",
     "trust",
     ...VERIFYING,
+    "proveWrites",
     "commitAdds",
     "accessKey",
     "userAgent",

@@ -30,7 +30,7 @@ export interface TransactOptions extends CallOptions {
   /** Limits how often the function runs. The default is 100. */
   attempts?: number;
   /**
-   * Proves the commit like a batch with `prove`. For a `repeated` result, the entries and balances
+   * Is like `prove` of a batch. For a `repeated` result, the entries and balances
    * of the earlier commit are proven to be in the ledger. If it has adds, the function runs on the
    * state before it, and the receipt is `committed` if the function makes the same adds.
    */

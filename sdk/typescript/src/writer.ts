@@ -29,10 +29,13 @@ const MAX_VALUE_BYTES = 47 << 20;
 /** A timer that is this late may have ended with the host's request that started it. */
 const MAX_TIMER_LAG_MS = 1000;
 
-/** The outcome of one operation: its seq, or the reason why the ledger appended nothing. */
+/**
+ * The outcome of one operation: its seq, or the reason why the ledger appended nothing. `proven` is set
+ * if the client has proven the entry and its condition, and `signed` if that rests on a signed answer.
+ */
 export type WriterResult =
-  | { key: string; seq: bigint; error?: undefined }
-  | { key: string; seq?: undefined; error: ServerError };
+  | { key: string; seq: bigint; proven?: boolean; signed?: boolean; error?: undefined }
+  | { key: string; seq?: undefined; proven?: undefined; signed?: undefined; error: ServerError };
 
 export interface WriterOptions extends CallOptions {
   /** Receives the outcome of every operation, in order. Without it, a rejection is thrown. */
@@ -52,6 +55,9 @@ type WriterPutOptions = Omit<Condition, "ifUnchangedSince"> & SubjectOption;
  * threw, its operation is applied only once. If an operation that may have been applied gets a
  * rejection that is not `final`, or the ledger may have forgotten its first attempt, it leaves the
  * queue. A call then throws an OutcomeUnknownError with it in `dropped`, even with `onResult`.
+ *
+ * A verifying client proves the operations of each request together. If that proof is missing, they
+ * are dropped in the same way, with an UnprovenWriteError.
  *
  * An operation that the writer's own request adds, such as a log line of `fetch`, causes no
  * request. It is sent with the next other operation.
@@ -325,7 +331,12 @@ export class Writer extends Closable {
       onResult?.(
         outcome instanceof ServerError
           ? { key: toText(op.key), error: outcome }
-          : serializable({ key: toText(op.key), seq: outcome.seq }),
+          : serializable({
+              key: toText(op.key),
+              seq: outcome.seq,
+              ...(outcome.proven && { proven: true }),
+              ...(outcome.signed && { signed: true }),
+            }),
       );
     } catch (error) {
       this.#rejection ??= { error };

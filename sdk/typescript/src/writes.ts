@@ -33,9 +33,9 @@ export interface Receipt {
   seq: bigint;
   /** The time of the write, in RFC 3339 with microseconds. */
   time: string;
-  /** With `prove`: the entry's portable proof, which `checkProof` verifies offline. */
+  /** If proven: the entry's portable proof, which `checkProof` verifies offline. */
   proof?: string;
-  /** With `prove`: set if the conditions or the preceding balances rest on a signed answer. */
+  /** If proven: set if the conditions or the preceding balances rest on a signed answer. */
   signed?: boolean;
   /**
    * Set if the server claims that an earlier request with the idempotency key has applied the
@@ -58,7 +58,7 @@ export interface BatchReceipt extends Pick<Receipt, "signed" | "replayed"> {
   time?: string;
   /** The result of each add in order, if there are any. */
   balances?: bigint[];
-  /** With `prove` and adds: whether the record of every add commits to this request. */
+  /** For proven adds: whether the record of every add commits to this request. */
   committed?: boolean;
   /** Set if they do not although the cluster supports it, so an earlier write has appended them. */
   repeated?: boolean;
@@ -76,6 +76,8 @@ export interface Claim extends Verdicts, Pick<Receipt, "replayed"> {
   /** Set if the value of a single write has a subject, which it may have inherited. */
   encrypted?: boolean;
   proof?: string;
+  /** Set by a writer that has proven the claim. */
+  proven?: boolean;
   /** Links the checkpoint of `proof` to the client's pin. */
   consistency?: Hash[];
   answer?: Uint8Array;

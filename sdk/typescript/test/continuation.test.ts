@@ -50,9 +50,9 @@ test.each(vectors.leaves)("vector: $name", (v) => {
 
 const MODES = ["state", "segments", "signed"];
 
-function connect(ledger: Ledger, mode: string, next: Fetch = fetch): Client {
+function connect(ledger: Ledger, mode: string, next: Fetch = fetch, more = {}): Client {
   const accessKey = readFileSync(join(ledger.dir, mode === "signed" ? "a" : "admin"), "utf8");
-  const options = { accessKey, verify: ledger.key, onHint: () => undefined };
+  const options = { accessKey, verify: ledger.key, onHint: () => undefined, ...more };
   return new Client(ledger.url, { ...options, fetch: mode === "segments" ? jsonOnly(next) : next });
 }
 
@@ -208,7 +208,7 @@ describe("a ledger with one history", () => {
   }
 
   test("a watch without a start begins after the client's own writes", async () => {
-    const client = connect(ledger, "state", await freezeCheckpoint());
+    const client = connect(ledger, "state", await freezeCheckpoint(), { proveWrites: false });
     await client.put("a/own", "x");
     await expect(client.watch().next()).rejects.toThrow(RollbackError);
   });

@@ -94,7 +94,7 @@ async function collect(entries, convert = entryOf) {
 
 if (process.argv.includes("--clocks")) shiftClocks(process.argv.at(-1));
 
-let client, openWriter;
+let client, openWriter, provesWrites;
 
 const operations = {
   async open(r) {
@@ -107,12 +107,14 @@ const operations = {
       fetch: await fetchOf(r),
       maxAgeMs: r.max_age_ms,
       signedAnswers: r.signed_answers,
+      proveWrites: !r.unproven_writes,
       attempts: r.attempts,
       timeoutMs: r.timeout_ms,
     });
+    provesWrites = !!(r.verify || r.verify_file || r.state_file) && !r.unproven_writes;
     return {};
   },
-  relayed: (r) => relay(client, r.call),
+  relayed: (r) => relay(client, { ...r.call, provesWrites }),
   accept_loss: () => client.acceptLoss().then(() => ({})),
   put: (r) =>
     client

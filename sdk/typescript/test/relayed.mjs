@@ -95,12 +95,12 @@ function toListItem(entry) {
 const toFeedItem = (entry) => ({ ...toItem(entry), cursor: entry.position });
 const toCoverage = ({ uncovered, exact }) => ({ uncovered, exact });
 
-/** A receipt does not name its checkpoint. With `prove`, one that covers its entries is accepted. */
+/** A receipt does not name its checkpoint. A proven one is covered by an accepted checkpoint. */
 function toReceipt(c, receipt) {
   const seq = receipt.firstSeq ?? receipt.seq;
   return {
     seq,
-    checkpoint: c.prove ? seq + BigInt(receipt.count ?? 1) : undefined,
+    checkpoint: c.prove || c.provesWrites ? seq + BigInt(receipt.count ?? 1) : undefined,
     repeated: receipt.repeated,
     balances: receipt.balances ?? (receipt.balance === undefined ? undefined : [receipt.balance]),
   };
@@ -261,6 +261,7 @@ const CALLS = {
     await writer.flush();
     if (outcome.error) throw outcome.error;
     result.seq = outcome.seq;
+    if (outcome.proven) result.checkpoint = outcome.seq + 1n;
   },
   async buffer(client, c, result) {
     result.reports = {};

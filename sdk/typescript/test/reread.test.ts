@@ -103,7 +103,7 @@ test("only the key of a restore forgets the generations", async () => {
   const [old, next] = [new Signer(OLD), new Signer(NEW)];
   next.succeed(old);
   members = [next.member(["a", "b"], "1"), old.member(["a"])];
-  const client = connect({ verify: verifierKeyFile(writeKeys(old)) });
+  const client = connect({ verify: verifierKeyFile(writeKeys(old)), proveWrites: false });
   await client.checkpoint();
 
   writeKeys(next);

@@ -177,6 +177,7 @@ test("an answer that is replayed, old or behind a receipt is rejected", async ()
   const ahead = connect(
     "tenant",
     tampering(/batch/, (body) => body.replace(/"first_seq":/, "$&9")),
+    { proveWrites: false },
   );
   await ahead.batch([{ op: "put", key: "a/new", value: "" }]);
   await expect(ahead.get("a/1")).rejects.toThrow(RollbackError);
@@ -220,7 +221,10 @@ test.each(["tenant", "admin"])("a write of the %s comes with its proofs", async 
   const [[client, requests], prove, dir] = [counting(name), true, `a/${name}/`];
   await client.put(dir + "person", "1", { subject: "payer", ifAbsent: true, prove });
   await collect(client.query("by-n", { eq: 3, allowIncomplete: true }));
-  expect(requests()).toHaveLength(3);
+  // The check of the endpoint pins a checkpoint, which the first receipt must be linked to.
+  const forCheck = ["/checkpoint", "/v1/proof/consistency"];
+  const isOfWrite = (path: string) => !forCheck.includes(path);
+  expect(requests().filter(isOfWrite)).toHaveLength(3);
   const payment = (id: number) =>
     [
       { op: "add", key: dir + "from", amount: -5 },
@@ -245,7 +249,10 @@ test.each(["tenant", "admin"])("a write of the %s comes with its proofs", async 
 
   const [bare, asked] = counting(name, (url, init) => fetch(url.replace(/batch.*/, "batch"), init));
   expect((await bare.batch(payment(2), { prove })).balances).toEqual([90n, 10n]);
-  expect(asked().slice(2)).toEqual([ANSWER, name === "admin" ? "/v1/proof/state" : ANSWER]);
+  expect(asked().filter(isOfWrite).slice(2)).toEqual([
+    ANSWER,
+    name === "admin" ? "/v1/proof/state" : ANSWER,
+  ]);
 });
 
 test("transactions and conditions are proven", async () => {

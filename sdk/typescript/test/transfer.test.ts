@@ -312,6 +312,7 @@ describe.each(["unverified", "admin", "tenant", "wallet"])("%s", (kind) => {
       return next(url, init);
     }, options);
     await client.get(id);
+    await client.put(`t/${crypto.randomUUID()}`, "v"); // The endpoint passes its check.
     paths.length = 0;
     return [client, () => paths.splice(0)] as const;
   }

@@ -23,7 +23,7 @@ async function mock(listener: RequestListener): Promise<string> {
 function losing(count: number): Fetch {
   return async (url, init) => {
     const response = await fetch(url, init);
-    if (count-- <= 0) return response;
+    if (url.endsWith("/checkpoint") || count-- <= 0) return response;
     await response.arrayBuffer();
     throw new TypeError("fetch failed");
   };

@@ -1,8 +1,9 @@
-// A ledger applies a proven write before the client can reject its checkpoint. After one untrusted
-// checkpoint, every endpoint is therefore a suspect: it gets no proven write until it has presented
-// a trusted checkpoint.
+// A ledger applies a proven write before the client can reject its checkpoint. Every endpoint
+// therefore starts as a suspect, and becomes one again after any untrusted checkpoint: it gets no
+// proven write until it has presented a trusted checkpoint.
 
-import type { CallOptions } from "../base/async.js";
+import { type CallOptions, Mutex, abortable } from "../base/async.js";
+import { isHolding } from "../base/holder.js";
 import {
   InconclusiveError,
   ServerError,
@@ -10,6 +11,8 @@ import {
   TrustStoreError,
   UnavailableError,
   VerificationError,
+  hasCode,
+  isControlFlow,
   messageOf,
 } from "../errors.js";
 import { isTemporary } from "./outcome.js";
@@ -18,8 +21,8 @@ import { isTemporary } from "./outcome.js";
 export interface Guard {
   /** The number of entries that the pin covers. */
   readonly size: bigint;
-  /** Accepts the current checkpoint of the endpoint that the context names. */
-  refresh(context: CallOptions & { endpoint: number }): Promise<unknown>;
+  /** Verifies the published checkpoint of the endpoint that the context names. */
+  checkEndpoint(context: CallOptions & { endpoint: number }): Promise<unknown>;
   /** Takes over a replaced key file and an accepted loss, unless that would have to wait. */
   rereadIfIdle(): Promise<void>;
 }
@@ -35,11 +38,71 @@ export class FailedCheck extends ServerError {
   readonly isUntrusted: boolean;
   /** The endpoint has rejected the check, and would do so again. */
   readonly isRejected: boolean;
+  /** The endpoint has no checkpoint yet, as in a new ledger. */
+  readonly isUnpublished: boolean;
 
   constructor(override readonly cause: unknown) {
-    super(messageOf(cause), { status: 503, code: "unchecked" });
+    const isUnpublished = hasCode(cause, "no_route");
+    const message = messageOf(cause);
+    const text = isUnpublished ? `it has published no checkpoint (${message})` : message;
+    super(text, { status: 503, code: "unchecked" });
+    this.isUnpublished = isUnpublished;
     this.isUntrusted = isDistrust(cause);
-    this.isRejected = cause instanceof ServerError && !isTemporary(cause);
+    this.isRejected = cause instanceof ServerError && !isTemporary(cause) && !isUnpublished;
+  }
+}
+
+/** The endpoints that must pass a check before their next proven write. */
+export class Suspects {
+  /** Each call of `suspectAll` starts a new set, which voids the checks in flight. */
+  private unchecked: Set<number>;
+  private hasMetUntrusted = false;
+  /** Held by the check of an endpoint that concurrent calls wait for. */
+  private readonly mutexes: Mutex[];
+
+  constructor(endpoints: readonly string[]) {
+    this.unchecked = new Set(endpoints.keys());
+    this.mutexes = endpoints.map(() => new Mutex());
+  }
+
+  has(endpoint: number): boolean {
+    return this.unchecked.has(endpoint);
+  }
+
+  suspectAll(): void {
+    this.unchecked = new Set(this.mutexes.keys());
+    this.hasMetUntrusted = true;
+  }
+
+  /** Whether a checkpoint was untrusted, and no endpoint has been cleared since. */
+  get areAllDistrusted(): boolean {
+    return this.hasMetUntrusted && this.unchecked.size === this.mutexes.length;
+  }
+
+  /** Checks a suspect endpoint, and returns why it must not get a proven write. */
+  async clear(guard: Guard, endpoint: number, { signal }: CallOptions) {
+    const mutex = this.mutexes[endpoint];
+    const check = async () => {
+      const { unchecked } = this;
+      if (unchecked.has(endpoint)) await guard.checkEndpoint({ signal, endpoint });
+      unchecked.delete(endpoint);
+    };
+    try {
+      if (!mutex.isHeld) {
+        await mutex.run(check, signal);
+        return undefined;
+      }
+
+      // The other check may be the caller, or may need a mutex that the caller holds.
+      if (!isHolding()) await abortable(mutex.waitForTasks(), signal);
+      // Only a success is shared, because a failure may be the other call's cancellation.
+      await check();
+      return undefined;
+    } catch (error) {
+      signal?.throwIfAborted();
+      if (isControlFlow(error)) throw error;
+      return new FailedCheck(error);
+    }
   }
 }
 
@@ -51,16 +114,21 @@ export function isFinalCheck(failure: unknown): boolean {
   return isFailedCheck(failure) && (failure.isUntrusted || failure.isRejected);
 }
 
+/** Reports whether no endpoint has passed its check, and one belongs to a new ledger. */
+export function awaitsFirstCheckpoint(failures: unknown[]): boolean {
+  return failures.every(isFailedCheck) && failures.some((check) => check.isUnpublished);
+}
+
 /** Returns the error of a write for which no endpoint has passed the check. */
 export function explainChecks(checks: FailedCheck[], reasons: string): unknown {
   // The write would have failed in the same way, for example with a lost access key.
   const rejected = checks.find((check) => check.isRejected);
   if (rejected) return rejected.cause;
-  const unasked = checks.find((check) => !check.isUntrusted);
+  const unasked = checks.find((check) => !check.isUntrusted && !check.isUnpublished);
   const untrusted = `no endpoint presents a trusted checkpoint: ${reasons}`;
   const why = unasked
     ? `some endpoints could not be asked, and among the others ${untrusted}`
-    : `${untrusted}; after a restore, give the client the new verifier key, and accept any loss with scribe trust accept-loss`;
+    : `${untrusted}; check that the endpoints and the verifier key belong to the same ledger; after a restore, give the client the new verifier key, and accept any loss with scribe trust accept-loss`;
   const { cause } = unasked ?? checks[0];
   return new UnavailableError(`this attempt was not applied, because ${why}`, {
     cause,

@@ -33,7 +33,14 @@ import { RedirectError, fetchWithoutRedirects } from "./redirect.js";
 import { type FirstAttempt, type Instant, describeResend, readClocks } from "./resend.js";
 import { Sendings } from "./sendings.js";
 import { type Staleness, checkNotBehind, isFromArchive, sendStale } from "./stale.js";
-import { FailedCheck, type Guard, explainChecks, isFailedCheck, isFinalCheck } from "./suspects.js";
+import {
+  type Guard,
+  Suspects,
+  awaitsFirstCheckpoint,
+  explainChecks,
+  isFailedCheck,
+  isFinalCheck,
+} from "./suspects.js";
 import { isCompressible } from "./truncation.js";
 import { isPlain, parseEndpoint, toHeaderValue } from "./url.js";
 import { Watchdog } from "./watchdog.js";
@@ -171,8 +178,8 @@ export class Transport {
   readonly credentials: Credentials;
   readonly watchdog: Watchdog;
   readonly #headers: Record<string, string> = {};
-  private readonly attempts: number;
-  private readonly timeoutMs: number;
+  readonly attempts: number;
+  readonly timeoutMs: number;
   private readonly callerFetch?: Fetch;
   private readonly fetch: (exchange: Exchange, path: string, init: RequestInit) => Promise<Reply>;
   readonly generations = new Generations();
@@ -182,8 +189,7 @@ export class Transport {
   /** Whether an archive reader has responded to a linearizable request. */
   hasUsedArchive = false;
   private preferred = 0;
-  /** Each call of `suspectEndpoints` starts a new set, which voids the checks in flight. */
-  private suspects = new Set<number>();
+  readonly suspects: Suspects;
 
   constructor(
     endpoints: readonly (string | URL)[],
@@ -195,6 +201,7 @@ export class Transport {
     checkArgument(Number.isInteger(attempts) && attempts > 0, "attempts must be 1 or more");
     checkArgument(timeoutMs > 0 && timeoutMs < 2 ** 31, "timeoutMs must be from 1 to 2147483647");
     this.endpoints = [...new Set(endpoints.map(parseEndpoint))];
+    this.suspects = new Suspects(this.endpoints);
     this.attempts = attempts;
     this.timeoutMs = timeoutMs;
     this.onHint = options.onHint;
@@ -241,12 +248,13 @@ export class Transport {
     let outcome: Decision["outcome"] = write?.wasUncertain ? "unknown" : "not_applied";
     let uncertainSince = write?.uncertainSince;
     let [limitedMs, rounds, renewals] = [0, this.attempts, 0];
+    let checkpointDueMs: number | undefined; // The end of the wait for a ledger's first checkpoint.
     try {
       for (let attempt = 0, unsigned = 0, first = this.preferred; ; attempt++) {
         signal?.throwIfAborted();
         const at = context.endpoint ?? again.shift() ?? (first + attempt) % length;
-        const isSuspect = request.isProven && this.suspects.has(at);
-        const obstacle = isSuspect ? await this.clearSuspect(at, context) : undefined;
+        const guard = request.isProven && this.suspects.has(at) ? this.guard : undefined;
+        const obstacle = guard && (await this.suspects.clear(guard, at, context));
         const presented = this.credentials.current();
         const exchange = new Exchange(this.endpoints[at], this.timeoutMs, signal);
         try {
@@ -322,6 +330,10 @@ export class Transport {
           if (isLimited && rounds > 1)
             rounds = (limitedMs += askedMs) > this.timeoutMs ? 0 : rounds + 1;
           const round = (attempt + 1) / length;
+          if (awaitsFirstCheckpoint(errors)) {
+            checkpointDueMs ??= performance.now() + this.timeoutMs;
+            rounds = performance.now() < checkpointDueMs ? rounds + 1 : 0;
+          }
           const isHopeless = errors.every(isHandshakeFailure) || errors.every(isFinalCheck);
           if (round >= rounds || isHopeless)
             throw keyless.length > 0 ? failures.get(keyless[0]) : unavailable(failures);
@@ -341,30 +353,6 @@ export class Transport {
   /** The endpoint that has given the last response, unless calls have left it since. */
   get current(): string {
     return this.endpoints[this.preferred];
-  }
-
-  /** Makes each endpoint present a trusted checkpoint before it gets its next proven write. */
-  suspectEndpoints(): void {
-    this.suspects = new Set(this.endpoints.keys());
-  }
-
-  /** Whether no endpoint has been cleared since the last untrusted checkpoint. */
-  get suspectsAll(): boolean {
-    return this.suspects.size === this.endpoints.length;
-  }
-
-  /** Checks a suspect endpoint, and returns why it must not get a proven write. */
-  private async clearSuspect(endpoint: number, { signal }: Context) {
-    const { suspects } = this;
-    try {
-      await this.guard?.refresh({ signal, endpoint });
-    } catch (error) {
-      signal?.throwIfAborted();
-      if (isControlFlow(error)) throw error;
-      return new FailedCheck(error);
-    }
-    suspects.delete(endpoint);
-    return undefined;
   }
 
   /** Makes the next call start at another endpoint. */

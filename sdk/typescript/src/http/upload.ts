@@ -1,7 +1,7 @@
 import { chunksOf, streamOf } from "../base/async.js";
 import { isBlob, isBrowser, isBytes } from "../base/runtime.js";
 import { checkArgument } from "../errors.js";
-import { Sha256 } from "../base/sha256.js";
+import { type Hash, Sha256 } from "../base/sha256.js";
 import type { Exchange } from "./exchange.js";
 import type { Upload } from "./transport.js";
 
@@ -17,8 +17,8 @@ const taken = /* @__PURE__ */ new WeakSet<Source>();
 /** Streams a value with bounded memory, and optionally hashes what it sends. */
 export class ValueUpload implements Upload {
   failure?: Error;
-  /** The hash of the value, once an attempt has read all of it. */
-  sent?: Sha256;
+  /** The size and hash of the value, once an attempt has read all of it. */
+  sent?: { size: number; hash: Hash };
   private readonly rest?: AsyncIterator<Uint8Array>;
   /** The reads from `rest` so far, unless they exceed MAX_REPLAY_BYTES. */
   private replay?: Promise<IteratorResult<Uint8Array>>[] = [];
@@ -87,7 +87,7 @@ export class ValueUpload implements Upload {
       throw error;
     }
     exchange?.signal.throwIfAborted(); // A truncated value must not end normally.
-    this.sent = hash;
+    this.sent = { size: hash.size, hash: hash.digest() };
   }
 
   /** Yields the chunks that earlier attempts have read, and then the rest of the stream. */

@@ -64,7 +64,8 @@ export async function isJustified(
   }
 }
 
-function holds(op: Operation, newest?: LedgerRecord): boolean {
+/** Reports whether the condition of an operation holds for the newest version of its key. */
+export function holds(op: Operation, newest?: LedgerRecord): boolean {
   const { ifSeq, ifAbsent, ifExists, ifUnchangedSince } = op;
   if (ifExists) return newest?.op === "put";
   if (ifSeq !== undefined) return newest?.op === "put" && newest.seq === ifSeq;

@@ -28,6 +28,8 @@ export interface Prover {
   readonly states: StateProver;
   readonly erasures: Erasures;
   readonly times: SignedTimes;
+  /** Whether a write is proven even if its call does not ask for that. */
+  readonly provesWrites: boolean;
 }
 
 /** The components that a function uses. */
@@ -63,5 +65,6 @@ export function newProver(
     states: new StateProver(transport, trust, known, access, freshness),
     erasures: new Erasures(transport, trust),
     times: new SignedTimes(transport, trust, options.requireSignedTime ?? false),
+    provesWrites: options.proveWrites !== false,
   };
 }

@@ -39,7 +39,7 @@ import { inOrder, isNewer } from "./acceptance.js";
 import { CURRENT, PUBLISHED, checkCovered, fetchCheckpoint } from "./checkpoints.js";
 import { type Hint, canLink, verifyAcrossOrigins, verifySameTree } from "./lineage.js";
 import { isPutBack, judgeStoredPin } from "./reread.js";
-import { RetiredSignerError, repeatIfRetired } from "./retired.js";
+import { RetiredSignerError, ignoreIfRetired, repeatIfRetired } from "./retired.js";
 import { findSharedPath, publishHashes } from "./sharedhashes.js";
 import { Signers } from "./signers.js";
 import type { TrustStore } from "./store.js";
@@ -129,8 +129,8 @@ export class Trust {
       const shortfall = await this.verifyRereading(seen, context, hint);
       if (shortfall) await this.awaitCosigned(seen, shortfall, context);
     } catch (error) {
-      if (!isDistrust(error) || context.endpoint !== undefined) throw error;
-      transport.suspectEndpoints();
+      if (!isDistrust(error)) throw error;
+      transport.suspects.suspectAll();
       const { pin } = this;
       const mayBeSuccessor =
         !pin || (pin.origin !== seen.origin && descends(pin.origin, seen.origin));
@@ -138,6 +138,21 @@ export class Trust {
       if (!mayBeSuccessor && !(error instanceof LostTailError)) transport.avoid(endpoint);
       throw error;
     }
+  }
+
+  /**
+   * Verifies that the published checkpoint of one endpoint is of the trusted ledger and history. That
+   * needs no signer and no witness, and the checkpoint may be old.
+   */
+  async checkEndpoint(context: Context): Promise<void> {
+    const earlier = this.pin;
+    const seen = await fetchCheckpoint(this.transport, PUBLISHED, context);
+    // A ledger that was rolled back can present a checkpoint that has already been accepted.
+    const mayBeRolledBack = !!earlier && isNewer(earlier, seen) && this.accepted.get(seen.note);
+    // The checkpoint of a retired signer is proven to be a prefix of a trusted one.
+    const shortfall = await this.verifyRereading(seen, context).catch(ignoreIfRetired);
+    if (this.pin && (shortfall || mayBeRolledBack))
+      await this.verifyConsistent(this.pin, seen, context);
   }
 
   /** Gives a rejected checkpoint a second chance if the operator has changed the files. */

@@ -4,6 +4,7 @@ import {
   InconclusiveError,
   OutcomeUnknownError,
   type ServerError,
+  UnprovenWriteError,
   VerificationError,
   check,
   isRejection,
@@ -24,6 +25,7 @@ import type { PendingWrite } from "./ownwrites.js";
 import type { Prover, Using } from "./prover.js";
 import { max, min } from "./records.js";
 import { ignoreIfRetired } from "./retired.js";
+import { isMissingProof, repeatUntilProven } from "./unproven.js";
 import { type KeyProver, selectAll } from "./versions.js";
 
 export interface CheckedWrite {
@@ -36,6 +38,8 @@ export interface CheckedWrite {
   pending?: PendingWrite;
   /** The proofs that the list has requested, if the write has its result from there. */
   proofs?: AttachedProofs;
+  /** Replaces `send` and its verification, once a receipt has arrived without a proof. */
+  resend?: () => Promise<Claim>;
   /** Reports whether the caller proves a rejection itself, by reading the key. */
   isProvenByCaller?: (rejection: ServerError) => boolean;
 }
@@ -50,7 +54,20 @@ export function digestOf({ value }: Operation): Digest {
  * Sends a write and verifies the response. If that fails, the outcome is unknown, because only the
  * server has claimed that the write was applied or rejected.
  */
-export async function sendChecked(
+export function sendChecked(prover: Prover, write: CheckedWrite, context: Context): Promise<Claim> {
+  const { upload, resend } = write;
+  let claim: Claim | undefined;
+  const send: Send = async (proofs) => {
+    // If the value cannot be sent twice, only the proof of its receipt is requested again.
+    if (!claim || !upload || upload.canRepeat()) claim = await write.send(proofs);
+    return claim;
+  };
+  const attempt = () =>
+    claim && resend ? resend() : sendAndVerify(prover, { ...write, send }, context);
+  return repeatUntilProven(prover.transport, attempt, context);
+}
+
+async function sendAndVerify(
   prover: Prover,
   write: CheckedWrite,
   context: Context,
@@ -65,12 +82,12 @@ export async function sendChecked(
   if (writes.length === 0) await prover.trust.load(context);
   const proofs = write.proofs ?? (await requestProofs(prover, prove, keys.length > 0, context));
   const pending = write.pending ?? beginWrite(prover, key);
-  const unknown = (cause: unknown) => {
+  const unknown = (cause: unknown, Class = OutcomeUnknownError) => {
     forgetLostEntries(prover, pending);
     prover.known.own.markUnsettled(pending);
     if (cause instanceof OutcomeUnknownError) return cause;
     return writes.length > 0
-      ? new OutcomeUnknownError(toText(key.idempotencyKey), proofFailure(cause))
+      ? new Class(toText(key.idempotencyKey), proofFailure(cause))
       : proofFailure(cause);
   };
 
@@ -106,7 +123,7 @@ export async function sendChecked(
     for (const i of digests.keys()) if (settled[i].addition) digests[i] = digestOf(settled[i]);
     if (upload) {
       check(upload.sent, "the receipt arrived before the whole value was sent");
-      digests[0] = { size: upload.sent.size, hash: upload.sent.digest() };
+      digests[0] = upload.sent;
     }
     forgetLostEntries(prover, pending);
     if (writes.length === 0) {
@@ -129,7 +146,10 @@ export async function sendChecked(
       const appended = settled
         .map((op, i) => ({ op, digest: digests[i], seq: seq + BigInt(i), time }))
         .filter(({ op }) => prove || isEncrypted(op, encrypted));
-      const portable = await acceptPortable(prover, claim, proofs.query.since, context);
+      const lacksPortable = prove && claim.entry && !claim.proof;
+      const portable = lacksPortable
+        ? await fetchPortable(prover, claim, writes[0].key, context)
+        : await acceptPortable(prover, claim, proofs.query.since, context);
       const known = shown ?? (portable && { proven: new Map([[seq, portable]]) });
       const records = await proveAppended(prover, appended, context, known);
       if (prove && claim.balances) {
@@ -154,7 +174,8 @@ export async function sendChecked(
       }
     }
   } catch (error) {
-    throw unknown(error);
+    const isUnproven = prove && isMissingProof(error, context);
+    throw unknown(error, isUnproven ? UnprovenWriteError : OutcomeUnknownError);
   }
   const written = writes.map((op) => op.key);
   if (written.length > 0) prover.known.own.record(pending, written, claim);
@@ -274,14 +295,25 @@ async function acceptPortable(
 ) {
   const { proof, consistency = [] } = claim;
   if (!proof) return undefined;
-  let included = verifyPortable(proof);
+  const included = verifyPortable(proof);
   try {
     await prover.trust.acceptProof({ ...included, consistency }, since, context, true);
   } catch (error) {
     ignoreIfRetired(error);
-    included = await fetchInclusion(prover, included.record.key, claim.seq, context);
-    claim.proof = formatPortable(included);
+    return fetchPortable(prover, claim, included.record.key, context);
   }
+  return included.record;
+}
+
+/** Gives a receipt a new portable proof, and returns its record. */
+async function fetchPortable(
+  prover: Using<"transport" | "trust" | "freshness">,
+  claim: Claim,
+  key: ByteString,
+  context: Context,
+) {
+  const included = await fetchInclusion(prover, key, claim.seq, context);
+  claim.proof = formatPortable(included);
   return included.record;
 }
 

@@ -71,7 +71,11 @@ export class TransferBatch {
     const sendBatch = prepareBatch(ledger.transport, ops, key, context, ledger.commitAdds);
     // The transfer's record rejects a resend however late it is.
     const send: Send = (query, tracking) =>
-      sendBatch(query, { ...tracking, wasUncertain, statesAge: false });
+      sendBatch(query, {
+        ...tracking,
+        wasUncertain: wasUncertain || tracking?.wasUncertain,
+        statesAge: false,
+      });
     // The client's own would forget its callers' idempotency keys in favor of these random ones.
     const calls = new Calls();
     const call = { key, began: performance.now(), rejections: 0, earlier: undefined };
@@ -94,6 +98,8 @@ export class TransferBatch {
     const { ledger, ops, key, pending } = this;
     if (!ledger.prover) return send();
     const write = { ops, key, prove: true, pending, proofs, send, isProvenByCaller: isRecordTaken };
-    return sendChecked(ledger.prover, write, context);
+    // A list is sent only once.
+    const resend = proofs && (() => this.sendAlone(context));
+    return sendChecked(ledger.prover, { ...write, resend }, context);
   }
 }

@@ -73,7 +73,8 @@ export class Failures {
     if (hasCode(responseOf(cause), "key_store_unavailable")) {
       this.keyStoreError ??= causedByAnother(cause);
     }
-    const isUntrusted = cause instanceof VerificationError && this.transport.suspectsAll;
+    const isUntrusted =
+      cause instanceof VerificationError && this.transport.suspects.areAllDistrusted;
     if (isUntrusted || isAboutCluster(cause)) this.controller.abort(causedByAnother(cause));
   }
 }

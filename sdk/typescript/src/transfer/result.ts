@@ -1,6 +1,12 @@
 import { serializable } from "../base/serialize.js";
 import type { Entry, Guarantee } from "../entry.js";
-import { OutcomeUnknownError, ScribeError, ServerError, messageOf } from "../errors.js";
+import {
+  OutcomeUnknownError,
+  ScribeError,
+  ServerError,
+  UnprovenWriteError,
+  messageOf,
+} from "../errors.js";
 import type { BatchReceipt } from "../writes.js";
 import type { DeclineReason } from "./parse.js";
 
@@ -44,6 +50,8 @@ export type Decided = Exclude<Outcomes, { outcome: "unknown" }>;
 /** Wraps a failure. The error has no idempotency key, because the record's key identifies the transfer. */
 export function toOutcomeUnknown(failure: unknown): { error: OutcomeUnknownError } {
   const cause = failure instanceof OutcomeUnknownError ? failure.cause : failure;
+  if (failure instanceof UnprovenWriteError)
+    return { error: new UnprovenWriteError(undefined, cause) };
   return { error: new OutcomeUnknownError(undefined, cause, "repeat the transfer") };
 }
 
