@@ -89,8 +89,8 @@ func TestRevalidation(t *testing.T) {
 	}
 }
 
-// TestSize leaves almost a fifth of the first view's 200 KB for the responses of the API. A view loads
-// one of the modules that console.js imports on demand, and at most everything that this imports.
+// TestSize leaves almost a fifth of the first view's 200 KB for the responses of the API. A view
+// loads one of the modules that console.js imports on demand, and at most all that this imports.
 func TestSize(t *testing.T) {
 	const entry = "/ui/console.js"
 	static, onDemand := importsOf(entry)
