@@ -12,7 +12,9 @@ import threading
 from collections.abc import Callable, Generator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
+from logging.handlers import QueueHandler, QueueListener
 from pathlib import Path
+from queue import Queue
 from typing import Any
 
 import httpx
@@ -343,6 +345,32 @@ def test_request_that_logs_neither_waits_for_its_handler_nor_feeds_it(
             with handler.lock:  # A thread that waits for a full writer holds it too.
                 SHOP.info("order")
                 assert has_logged.wait(PATIENCE)
+
+    assert read_messages(node, prefix) == ["order"]
+    assert sorted(seen) == ["order", "request"]
+
+
+@pytest.mark.parametrize("kind", ["shipped", "own"])
+def test_request_that_logs_does_not_feed_a_handler_behind_a_queue(
+    node: Node, prefix: str, monkeypatch: pytest.MonkeyPatch, kind: str
+) -> None:
+    has_logged = threading.Event()
+
+    def log() -> None:
+        SHOP.info("request")
+        has_logged.set()
+
+    instrument(monkeypatch, log)
+    seen: list[str] = []
+    other = CallingHandler(lambda record: seen.append(record.getMessage()))
+    records: Queue[logging.LogRecord] = Queue()
+    with Client(node.url) as client:
+        listener = QueueListener(records, create_handler(kind, client, prefix), other)
+        listener.start()
+        with installed(QueueHandler(records)):
+            SHOP.info("order")
+            assert has_logged.wait(PATIENCE)
+        listener.stop()
 
     assert read_messages(node, prefix) == ["order"]
     assert sorted(seen) == ["order", "request"]

@@ -17,6 +17,7 @@ LOGGER_NAME = "scribe_ledger"
 
 _LOGGER = logging.getLogger(LOGGER_NAME)
 _HTTP_LOGGER_NAMES = "httpcore.connection", "httpcore.http11", "httpcore.proxy"
+_FEEDBACK_MARK = "_scribe_is_feedback"  # an attribute of a record
 
 _deferred: ContextVar[list[str] | None] = ContextVar("scribe_deferred_warnings", default=None)
 _is_muted: ContextVar[bool] = ContextVar("scribe_is_muted", default=False)
@@ -51,10 +52,36 @@ def deferring_warnings(report: Callable[[str], None] = warn) -> Generator[None]:
             report(text)
 
 
+def mark_feedback(is_independent: Callable[[logging.LogRecord], bool]) -> None:
+    """Mark each new record that is not independent of the sending of records.
+
+    Only the thread that creates a record knows its cause, and a queue can take it to another one.
+    """
+    create = logging.getLogRecordFactory()
+
+    def create_marked(*args: object, **kwargs: object) -> logging.LogRecord:
+        record = create(*args, **kwargs)
+        if not is_independent(record):
+            setattr(record, _FEEDBACK_MARK, True)
+        return record
+
+    logging.setLogRecordFactory(create_marked)
+
+
+def is_unmarked(record: logging.LogRecord) -> bool:
+    """Report whether `mark_feedback` has left a record unmarked."""
+    return not hasattr(record, _FEEDBACK_MARK)
+
+
 def list_calling_handlers() -> list[logging.Handler]:
-    """Return the logging handlers that are among the callers."""
+    """Return the logging handlers that are among the callers, which then drop marked records."""
     handle = logging.Handler.handle.__code__
-    return [frame.f_locals["self"] for frame in _walk_stack() if frame.f_code is handle]
+    handlers: list[logging.Handler] = [
+        frame.f_locals["self"] for frame in _walk_stack() if frame.f_code is handle
+    ]
+    for handler in handlers:
+        handler.addFilter(is_unmarked)  # no effect if the handler has the filter
+    return handlers
 
 
 def is_in_signal_handler() -> bool:

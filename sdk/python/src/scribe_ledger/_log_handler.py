@@ -10,7 +10,7 @@ from ._client import Client
 from ._errors import ScribeError, UnavailableError, UnprovenWriteError
 from ._fork import STATE_LOCK
 from ._io import run
-from ._log import LOGGER_NAME
+from ._log import LOGGER_NAME, is_unmarked, mark_feedback
 from ._operations import Operation, Put
 from ._write_buffer import Result, WriteBuffer
 from ._writer import AsyncWriter, is_exiting, is_independent_record
@@ -21,6 +21,8 @@ _IGNORED_LOGGERS = LOGGER_NAME, "httpx", "httpcore"  # with their descendants
 _FLUSH_INTERVAL = 1.0  # seconds
 _FLUSH_SECONDS = 20.0  # the longest that a flush keeps its caller
 _MAX_WAITING_BYTES = 32 << 20
+
+mark_feedback(is_independent_record)
 
 
 class LogHandler(logging.Handler):
@@ -40,6 +42,7 @@ class LogHandler(logging.Handler):
         self._writer = _LogWriter(client._core._writes)
         self.addFilter(_is_foreign)
         self.addFilter(is_independent_record)
+        self.addFilter(is_unmarked)
 
     def emit(self, record: logging.LogRecord) -> None:
         try:
