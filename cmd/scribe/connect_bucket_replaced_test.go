@@ -44,7 +44,7 @@ func cloneStore(t *testing.T, s objstore.Store, without ...string) objstore.Stor
 	return to
 }
 
-// A recordingStore keeps a copy of its contents after each deletion.
+// A recordingStore keeps a copy of its contents after each deletion, and after each move of latest.
 type recordingStore struct {
 	objstore.Store
 	t      *testing.T
@@ -60,6 +60,16 @@ func (s *recordingStore) Delete(ctx context.Context, key string) error {
 		s.states = append(s.states, cloneStore(s.t, s.Store))
 	}
 	return err
+}
+
+func (s *recordingStore) Replace(ctx context.Context, key string, body objstore.Body, etag string, opts objstore.PutOptions) (objstore.Object, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	o, err := s.Store.Replace(ctx, key, body, etag, opts)
+	if key == objstore.LatestName {
+		s.states = append(s.states, cloneStore(s.t, s.Store))
+	}
+	return o, err
 }
 
 // switchAt returns a function that chooses before for a number of reads, and after from then on.
@@ -94,6 +104,8 @@ func TestArchiveReadersBesideATakeOver(t *testing.T) {
 	store.states = nil
 	take(restored.Client, true)
 	during, after := store.states, cloneStore(t, store)
+	cli := &testCLI{t: t, env: map[string]string{endpointEnv: restored.URL}, fs: vfs.NewOS(), warns: true}
+	restoredKey := strings.TrimSpace(cli.mustRun("checkpoint", "--verifier-key"))
 	l.Stop()
 	restored.Stop()
 
@@ -122,14 +134,13 @@ func TestArchiveReadersBesideATakeOver(t *testing.T) {
 				}
 			}
 
-			if !r.needsTiles {
-				return
-			}
-			if strings.HasPrefix(r.line, "fsck") || strings.HasPrefix(r.line, "tier") {
-				for i, paused := range during {
-					v := r.run(t, l.key, switchAt(0, nil, paused))
-					r.checkIntact(t, fmt.Sprintf("the take-over pauses after deletion %d", i), v, undisturbed)
+			for i, paused := range during {
+				isFirstOrLast := i == 0 || i == len(during)-1
+				if !isFirstOrLast && !strings.HasPrefix(r.line, "fsck") && !strings.HasPrefix(r.line, "tier") {
+					continue
 				}
+				v := r.run(t, restoredKey, switchAt(0, nil, paused))
+				r.checkIntact(t, fmt.Sprintf("the take-over pauses after change %d", i), v, undisturbed)
 			}
 		})
 	}

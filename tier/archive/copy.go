@@ -107,6 +107,9 @@ func Copy(ctx context.Context, from, to objstore.Store, opts CopyOptions) (resul
 		earlier = c.result
 		return err
 	})
+	if errors.Is(err, ErrReplaced) {
+		return result, replacedSourceError{}
+	}
 	return result, err
 }
 

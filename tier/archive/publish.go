@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"sync"
 
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -72,6 +73,9 @@ type publisher struct {
 	encoded []byte      // encoded state
 	latest  Latest      // Version is set when it is written
 	note    []byte      // checkpoint as stored under its size; nil until known
+
+	contestedMu sync.Mutex
+	contested   []merkle.Tile // for Supplant: the tiles whose names another history has
 }
 
 func newPublisher(s objstore.Store, p Publication) (*publisher, error) {

@@ -161,8 +161,8 @@ func checkRoot(state *manifest.State, root merkle.Hash) error {
 	return nil
 }
 
-// readCheckpoint reads the checkpoint for the state's size. It does not use the checkpoint pointer,
-// which is updated last and may lag.
+// readCheckpoint reads the checkpoint for the state's size. Except during Supplant, it does not use
+// the checkpoint pointer, which is updated last and may lag.
 func (p *Published) readCheckpoint(ctx context.Context, s objstore.Store, latest *Latest) error {
 	name := objstore.CheckpointNameAt(latest.TreeSize)
 	b, err := readObject(ctx, s, name, tlog.MaxCheckpointBytes)
@@ -172,6 +172,15 @@ func (p *Published) readCheckpoint(ctx context.Context, s objstore.Store, latest
 	c, _, err := tlog.ParseCheckpoint(string(b))
 	if err != nil {
 		return corruptError(s, name, "%v; %s", err, restoreObjectAdvice)
+	}
+	if c.Size == latest.TreeSize && c.Root != latest.Root {
+		note, err := readSupplantingCheckpoint(ctx, s)
+		if err != nil {
+			return err
+		}
+		if pointer, _, err := tlog.ParseCheckpoint(string(note)); err == nil && pointer.Root == latest.Root {
+			c, b = pointer, note
+		}
 	}
 	if p.Identity.Origin == "" {
 		p.Identity.Origin = firstOrigin(p.State, c)
@@ -183,6 +192,16 @@ func (p *Published) readCheckpoint(ctx context.Context, s objstore.Store, latest
 	}
 	p.Checkpoint, p.Note = c, b
 	return nil
+}
+
+// readSupplantingCheckpoint returns the checkpoint pointer if a take-over is unfinished, and otherwise nil.
+// Supplant keeps the new checkpoint there while the old history has one of the same size.
+func readSupplantingCheckpoint(ctx context.Context, s objstore.Store) ([]byte, error) {
+	isUnfinished, err := HasUnfinishedRewind(ctx, s)
+	if err != nil || !isUnfinished {
+		return nil, err
+	}
+	return readObject(ctx, s, objstore.CheckpointName, tlog.MaxCheckpointBytes)
 }
 
 // readObject reads an object that must exist.

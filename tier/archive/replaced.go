@@ -17,12 +17,21 @@ import (
 // does not continue from the new history, which would give another result.
 
 // rewindName is the object that exists while a take-over discards a backup's history. Until the
-// take-over publishes, the backup has objects of both histories, which looks like corruption.
+// take-over ends, the backup has objects of both histories, which looks like corruption.
 const rewindName = objstore.ScratchPrefix + "rewind"
 
 // ErrReplaced means that a take-over has discarded the publication being read, or is discarding
 // publications. It wraps objstore.ErrSwept.
 var ErrReplaced = fmt.Errorf("%w, which replaces its history in a take-over; try again once that has finished", objstore.ErrSwept)
+
+// replacedSourceError is ErrReplaced for Copy, whose target may have objects of the discarded history.
+type replacedSourceError struct{}
+
+func (replacedSourceError) Unwrap() error { return ErrReplaced }
+
+func (replacedSourceError) Error() string {
+	return objstore.ErrSwept.Error() + ", which replaces its history in a take-over; once that has finished, try again with a new target"
+}
 
 // BeginRewind tells readers that publications are about to be discarded. Without EndRewind, that
 // lapses after maxPointerDelay.
@@ -33,15 +42,13 @@ func BeginRewind(ctx context.Context, s objstore.Store) error {
 
 // EndRewind reverts BeginRewind, also that of an interrupted process, once the new history is published.
 func EndRewind(ctx context.Context, s objstore.Store) error {
-	// A store that cannot delete has never been rewound, and must not fail here.
-	_, err := s.Head(ctx, rewindName)
-	if errors.Is(err, objstore.ErrNotFound) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
 	return s.Delete(ctx, rewindName)
+}
+
+// HasUnfinishedRewind reports whether BeginRewind has been called without EndRewind, however long ago.
+func HasUnfinishedRewind(ctx context.Context, s objstore.Store) (bool, error) {
+	_, exists, err := modifiedAt(ctx, s, rewindName)
+	return exists, err
 }
 
 // CheckReplaced returns ErrReplaced if a take-over is in progress, or has discarded the publication

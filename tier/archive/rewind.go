@@ -93,30 +93,41 @@ func Rewind(ctx context.Context, s objstore.Store, h History) error {
 // rewindLatest replaces now with the newest publication that h continues, and returns that
 // publication or the zero Latest.
 func (h *History) rewindLatest(ctx context.Context, s objstore.Store, now Latest, etag string) (Latest, error) {
+	p, err := h.findContinued(ctx, s, now.LedgerID)
+	if err != nil {
+		return Latest{}, err
+	}
+	if p.TreeSize == 0 {
+		return Latest{}, s.Delete(ctx, objstore.LatestName)
+	}
+
+	p.Version = now.Version + 1
+	if h.Cluster != "" {
+		p.Owner = Owner{Cluster: h.Cluster, Since: p.Version}
+	}
+	b, err := p.encode()
+	if err != nil {
+		return p, err
+	}
+	_, err = s.Replace(ctx, objstore.LatestName, objstore.BytesBody(b), etag, objstore.PutOptions{})
+	return p, err
+}
+
+// findContinued returns a pointer without a version to the newest complete publication that h
+// continues, or the zero Latest.
+func (h *History) findContinued(ctx context.Context, s objstore.Store, ledgerID string) (Latest, error) {
 	names, err := listManifests(ctx, s)
 	if err != nil {
 		return Latest{}, err
 	}
 	for _, name := range slices.Backward(names) {
-		p, err := h.continuedPublication(ctx, s, now.LedgerID, name)
+		p, err := h.continuedPublication(ctx, s, ledgerID, name)
 		if errors.As(err, new(*ConflictError)) || vfs.IsCorrupt(err) || errors.Is(err, objstore.ErrNotFound) {
 			continue
 		}
-		if err != nil {
-			return Latest{}, err
-		}
-		p.Version = now.Version + 1
-		if h.Cluster != "" {
-			p.Owner = Owner{Cluster: h.Cluster, Since: p.Version}
-		}
-		b, err := p.encode()
-		if err != nil {
-			return p, err
-		}
-		_, err = s.Replace(ctx, objstore.LatestName, objstore.BytesBody(b), etag, objstore.PutOptions{})
 		return p, err
 	}
-	return Latest{}, s.Delete(ctx, objstore.LatestName)
+	return Latest{}, nil
 }
 
 // listManifests returns the names of the store's manifests, in the order of their tree sizes.

@@ -43,9 +43,14 @@ func PartialTiles(size uint64) (tiles []merkle.Tile) {
 
 // putTiles uploads the tiles that were added since the tree had the size from.
 func (w *publisher) putTiles(ctx context.Context, from uint64) error {
+	return w.forEachTile(ctx, newTiles(from, w.treeSize()), w.putTile)
+}
+
+// forEachTile calls do for up to Publication.Parallel tiles at a time, and returns the first error.
+func (w *publisher) forEachTile(ctx context.Context, tiles iter.Seq[merkle.Tile], do func(context.Context, merkle.Tile) error) error {
 	if w.p.Parallel == 1 {
-		for t := range newTiles(from, w.treeSize()) {
-			if err := w.putTile(ctx, t); err != nil {
+		for t := range tiles {
+			if err := do(ctx, t); err != nil {
 				return err
 			}
 		}
@@ -53,11 +58,11 @@ func (w *publisher) putTiles(ctx context.Context, from uint64) error {
 	}
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(w.p.Parallel)
-	for t := range newTiles(from, w.treeSize()) {
+	for t := range tiles {
 		if ctx.Err() != nil {
 			break
 		}
-		group.Go(func() error { return w.putTile(ctx, t) })
+		group.Go(func() error { return do(ctx, t) })
 	}
 	return group.Wait()
 }

@@ -24,7 +24,8 @@
 //   - Take writes nothing until it has verified that the snapshot's tree extends the published one,
 //     and that the snapshot's cluster may own the location.
 //   - Take adds objects before it publishes, and deletes objects afterwards. The previous backup
-//     therefore remains whole if Take is interrupted.
+//     therefore remains whole if Take is interrupted. After a take-over has published, the new backup
+//     restores, and the next call replaces the other history's remaining tiles.
 //   - Restore only reads the backup, and the resulting directory does not depend on it.
 //
 // All goroutines exit before the call that started them returns.

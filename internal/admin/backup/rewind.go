@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 
@@ -36,9 +37,12 @@ func (t *backupRun) checkRewind(ctx context.Context, p archive.Publication) erro
 	return err
 }
 
-// markRewind tells readers that the backup has objects of two histories, if this run makes it so.
+// hasTwoHistories reports whether the backup has objects of a history that this run must discard.
+func (t *backupRun) hasTwoHistories() bool { return t.mustRewind || t.hasUnfinishedRewind }
+
+// markRewind tells readers that the backup has objects of two histories.
 func (t *backupRun) markRewind(ctx context.Context) error {
-	if !t.mustRewind {
+	if !t.hasTwoHistories() {
 		return nil
 	}
 	return t.retry.Do(ctx, func(ctx context.Context) error { return archive.BeginRewind(ctx, t.store) })
@@ -76,13 +80,52 @@ func (t *backupRun) announceRewind(ctx context.Context, p archive.Publication) e
 	})
 }
 
-// rewind discards the publications that p does not continue, with the manifests and segments that only
-// they have. fsck would report those as parts of another ledger.
-func rewind(ctx context.Context, store objstore.Store, p archive.Publication) error {
-	isOwn := make(map[string]bool)
-	for _, g := range p.State.Segments {
-		isOwn[g.Object.Name] = true
+// replaceHistory publishes p, and only then discards the other history, so that an interruption leaves
+// a backup that restores. Without Options.TakeOver, it only completes an interrupted take-over.
+func (t *backupRun) replaceHistory(ctx context.Context, p archive.Publication) error {
+	// After an interrupted take-over, a publication of p's own history may still have the other's tiles,
+	// so nothing counts as shared.
+	var shared uint64
+	if !t.hasUnfinishedRewind {
+		err := t.retry.Do(ctx, func(ctx context.Context) (err error) {
+			shared, err = archive.FindSharedSize(ctx, t.store, p.Identity.LedgerID, historyOf(p))
+			return err
+		})
+		if err != nil {
+			return err
+		}
 	}
+
+	return t.retry.Do(ctx, func(ctx context.Context) error {
+		if err := t.checkMayReplace(ctx, p); err != nil {
+			return err
+		}
+		if err := archive.Supplant(ctx, t.store, p, shared); errors.Is(err, objstore.ErrLocked) {
+			return cannotRewindError(t.store, err)
+		} else if err != nil {
+			return err
+		}
+		if err := deleteOthers(ctx, t.store, p, shared); err != nil {
+			return err
+		}
+		return archive.EndRewind(ctx, t.store)
+	})
+}
+
+// checkMayReplace returns an error if publishing p would discard entries without Options.TakeOver.
+func (t *backupRun) checkMayReplace(ctx context.Context, p archive.Publication) error {
+	if t.TakeOver {
+		return nil
+	}
+	err := archive.CheckContinues(ctx, t.store, historyOf(p))
+	if errors.As(err, new(*archive.ConflictError)) { // for example, a member that has not compacted yet
+		return retryError{&HistoryError{err}}
+	}
+	return err
+}
+
+// rewind discards what interrupted backups of another history have left after the publication.
+func rewind(ctx context.Context, store objstore.Store, p archive.Publication) error {
 	if err := archive.Rewind(ctx, store, historyOf(p)); errors.Is(err, objstore.ErrLocked) { // left by an interrupted backup
 		return cannotRewindError(store, err)
 	} else if err != nil {
@@ -92,15 +135,26 @@ func rewind(ctx context.Context, store objstore.Store, p archive.Publication) er
 	if err != nil && !errors.Is(err, archive.ErrNothingPublished) {
 		return err
 	}
+	return deleteOthers(ctx, store, p, now.TreeSize)
+}
+
+// deleteOthers deletes the manifests and segments beyond the size shared, except those of p. fsck would
+// report them as parts of another ledger.
+func deleteOthers(ctx context.Context, store objstore.Store, p archive.Publication, shared uint64) error {
+	isOwn := map[string]bool{objstore.ManifestName(p.State.TreeSize, sha256.Sum256(p.State.Encode())): true}
+	for _, g := range p.State.Segments {
+		isOwn[g.Object.Name] = true
+	}
+
 	if err := deleteIf(ctx, store, objstore.ManifestPrefix, func(name string) bool {
 		m, err := objstore.ParseManifestName(name)
-		return err == nil && m.TreeSize > now.TreeSize
+		return err == nil && m.TreeSize > shared && !isOwn[name]
 	}); err != nil {
 		return err
 	}
 	return deleteIf(ctx, store, objstore.SegmentPrefix, func(name string) bool {
 		g, err := objstore.ParseSegmentName(name)
-		return err == nil && g.LastSeq >= now.TreeSize && !isOwn[name]
+		return err == nil && g.LastSeq >= shared && !isOwn[name]
 	})
 }
 

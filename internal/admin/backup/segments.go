@@ -31,6 +31,10 @@ func (t *backupRun) scanStore(ctx context.Context) (err error) {
 	if t.before != nil && t.before.Owner.Cluster != "" {
 		return otherUseError(t.store, ownership.Archive, t.before.Owner.Cluster)
 	}
+	t.hasUnfinishedRewind, err = archive.HasUnfinishedRewind(ctx, t.store)
+	if err != nil {
+		return err
+	}
 	t.objects, t.parts = make(map[string]manifest.Object), make(map[string]bool)
 	objects, err := listAll(ctx, t.store, objstore.SegmentPrefix)
 	if err != nil {

@@ -79,8 +79,10 @@ type backupRun struct {
 	lostTiles []merkle.Tile   // of before
 	// mustRewind indicates that a take-over has to discard the previous publication.
 	mustRewind bool
-	keys       keyBackup
-	result     Result
+	// hasUnfinishedRewind indicates that an earlier take-over has left objects of two histories.
+	hasUnfinishedRewind bool
+	keys                keyBackup
+	result              Result
 }
 
 // Take updates the backup in store to include every write acknowledged before the call. After an
@@ -190,6 +192,10 @@ func (t *backupRun) publishedSize() uint64 {
 // knownLeaves returns the number of entries up to which the backup has all leaf hashes. A snapshot has the
 // later ones, and all higher hashes.
 func (t *backupRun) knownLeaves() uint64 {
+	if t.hasUnfinishedRewind {
+		return 0 // Any tile may be the other history's.
+	}
+
 	known := t.publishedSize()
 	for _, tile := range t.lostTiles {
 		if tile.Level == 0 {
@@ -265,11 +271,26 @@ func (t *backupRun) takeSnapshot(ctx context.Context) error {
 	if err := t.markRewind(ctx); err != nil {
 		return err
 	}
-	if err := archive.ReplaceTiles(ctx, t.store, p, t.lostTiles); err != nil {
-		return err
-	}
 	assignObjects(p.State, t.objects)
 	if err := t.deleteBroken(ctx, &p); err != nil {
+		return err
+	}
+	publish := t.extendHistory
+	if t.hasTwoHistories() {
+		publish = t.replaceHistory
+	}
+	if err := publish(ctx, p); err != nil {
+		return err
+	}
+	return t.retry.Do(ctx, func(ctx context.Context) (err error) {
+		t.result.Published, err = readPublished(ctx, t.store)
+		return err
+	})
+}
+
+// extendHistory publishes p after the backup's publication.
+func (t *backupRun) extendHistory(ctx context.Context, p archive.Publication) error {
+	if err := archive.ReplaceTiles(ctx, t.store, p, t.lostTiles); err != nil {
 		return err
 	}
 	if t.TakeOver {
@@ -277,23 +298,15 @@ func (t *backupRun) takeSnapshot(ctx context.Context) error {
 			return err
 		}
 	}
-	// for example, a member that has not compacted yet
-	if err = archive.Publish(ctx, t.store, p); errors.Is(err, archive.ErrBehind) {
+
+	err := archive.Publish(ctx, t.store, p)
+	switch {
+	case errors.Is(err, archive.ErrBehind): // for example, a member that has not compacted yet
 		return retryError{&HistoryError{err}}
-	} else if errors.As(err, new(*archive.ConflictError)) { // with what an interrupted backup has left
+	case errors.As(err, new(*archive.ConflictError)): // with what an interrupted backup has left
 		return &HistoryError{err}
-	} else if err != nil {
-		return err
 	}
-	if t.TakeOver {
-		if err := t.retry.Do(ctx, func(ctx context.Context) error { return archive.EndRewind(ctx, t.store) }); err != nil {
-			return err
-		}
-	}
-	return t.retry.Do(ctx, func(ctx context.Context) (err error) {
-		t.result.Published, err = readPublished(ctx, t.store)
-		return err
-	})
+	return err
 }
 
 // request describes the existing backup.
