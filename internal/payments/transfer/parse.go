@@ -36,10 +36,17 @@ func Parse(value []byte) (*Record, error) {
 	for _, add := range adds {
 		r.Adds = append(r.Adds, p.add(add))
 	}
+	if hold := fields["hold"]; hold != nil {
+		r.Hold = p.hold(hold)
+	}
 	if reason := fields["reason"]; reason != nil {
 		r.Reason = p.reason(reason)
 	}
-	return r, cmp.Or(p.err, r.check())
+
+	if err := cmp.Or(p.err, r.check()); err != nil {
+		return r, err
+	}
+	return r, r.checkHold()
 }
 
 // check returns an error if the fields of r contradict the format or each other.
@@ -54,6 +61,8 @@ func (r *Record) check() error {
 		return nil
 	case r.Outcome != Declined || r.Reason == nil:
 		return errors.New("it is neither applied without a reason nor declined with one")
+	case r.IsEarlyVoid():
+		return nil // checkHold has its rules
 	case !slices.Contains(declineCodes, r.Reason.Code):
 		return fmt.Errorf("its reason %.50q is unknown", r.Reason.Code)
 	case !slices.ContainsFunc(r.Adds, func(add Add) bool { return add.Key == r.Reason.Key }):
@@ -130,6 +139,15 @@ func (p *parser) reason(text []byte) *Reason {
 	fields := p.object(text, "reason")
 	reason := &Reason{Balance: p.number(fields, "balance")}
 	p.require(fields, "code", &reason.Code)
-	p.require(fields, "key", &reason.Key)
+	if reason.Code != Voided {
+		p.require(fields, "key", &reason.Key)
+	}
 	return reason
+}
+
+func (p *parser) hold(text []byte) *Hold {
+	fields := p.object(text, "hold")
+	hold := &Hold{Timeout: p.number(fields, "timeout")}
+	p.require(fields, "action", &hold.Action)
+	return hold
 }

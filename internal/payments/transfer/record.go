@@ -26,6 +26,7 @@ const (
 // A Record is the stored form of a transfer. Encode it with Encode, and decode it with Parse.
 type Record struct {
 	Outcome    string          `json:"outcome"`
+	Hold       *Hold           `json:"hold,omitempty"` // nil for an ordinary transfer
 	Adds       []Add           `json:"adds"`
 	Reason     *Reason         `json:"reason,omitempty"`
 	Data       json.RawMessage `json:"data,omitempty"` // nil for null
@@ -37,6 +38,9 @@ type Record struct {
 func (r Record) Encode() []byte {
 	data := r.Data
 	r.Data = nil
+	if r.Adds == nil {
+		r.Adds = []Add{} // null would count as omitted
+	}
 	text, _ := json.Marshal(r) // Strings and booleans always encode.
 	if data == nil {
 		return text
@@ -56,10 +60,10 @@ type Add struct {
 	IfExists bool   `json:"if_exists,omitempty"`
 }
 
-// A Reason identifies the add for which a transfer was declined.
+// A Reason identifies the add for which a transfer was declined. With the code Voided, it has no add.
 type Reason struct {
 	Code    string `json:"code"`
-	Key     string `json:"key"`
+	Key     string `json:"key,omitempty"`
 	Balance string `json:"balance,omitempty"`
 }
 
