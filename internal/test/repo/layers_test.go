@@ -80,6 +80,7 @@ var layers = []map[string]string{
 		"wal":                        "metricset raft vfs",
 	},
 	{
+		"internal/payments/accounts": "integer transfer",
 		"internal/security/cosig":    "tlog",
 		"internal/base/diag":         "access release vfs",
 		"internal/cluster/runbook":   "condition",
@@ -370,7 +371,7 @@ func TestOnlyTracingImportsOpenTelemetry(t *testing.T) {
 func TestPureCores(t *testing.T) {
 	pure := []string{
 		"raft", "merkle", "tlog", "ledger/command", "ledger/manifest", "internal/base/wire", "internal/base/hashindex",
-		"internal/payments/integer", "internal/payments/transfer",
+		"internal/payments/accounts", "internal/payments/integer", "internal/payments/transfer",
 		"internal/security/position", "internal/cluster/bootstrap", "internal/security/erasure", "internal/server/request",
 	}
 	// These parse times and addresses or name a duration, and need the packages that define those types.

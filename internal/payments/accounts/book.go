@@ -1,0 +1,151 @@
+package accounts
+
+import (
+	"encoding/json/v2"
+	"slices"
+	"strings"
+
+	"github.com/scribe-ledger/scribe/internal/payments/transfer"
+)
+
+const (
+	// RulesSuffix follows a book's records prefix in the key of its rules.
+	RulesSuffix = "+rules"
+	// Principal is the writer of a book's rules. No access key can have that name.
+	Principal = ":accounts"
+	// ContentType is that of a book's rules.
+	ContentType = "application/json;kind=account-rules"
+)
+
+// A Book is a valid document of rules. Get one from Parse.
+type Book struct {
+	Records string `json:"records"`
+	Lines   []Line `json:"accounts"`
+	// SetBy is the access key that has declared this version, or "" in an unprotected ledger.
+	SetBy string `json:"set_by,omitempty"`
+}
+
+// A Line states the unit or the bounds of the accounts whose keys have its prefix and its suffix.
+type Line struct {
+	Prefix string `json:"prefix"`
+	Suffix string `json:"suffix,omitempty"`
+	Unit   string `json:"unit,omitempty"`
+	Min    Bound  `json:"min,omitempty"`
+	Max    Bound  `json:"max,omitempty"`
+}
+
+// A Bound is an integer in its shortest decimal form, Unbounded, or "" if a line does not state it.
+type Bound string
+
+// Unbounded lifts the bound of a less specific line.
+const Unbounded Bound = "none"
+
+// IsSet reports whether b is a number.
+func (b Bound) IsSet() bool { return b != "" && b != Unbounded }
+
+// An Account is what a book's lines say about one key.
+type Account struct {
+	Unit     string // "" if the key cannot take part in a transfer
+	Min, Max Bound
+}
+
+// Encode returns the stored form of b.
+func (b *Book) Encode() []byte {
+	text, _ := json.Marshal(b) // Parse has accepted only valid UTF-8.
+	return text
+}
+
+// RulesKey returns the key of the entry that stores b.
+func (b *Book) RulesKey() string { return b.Records + RulesSuffix }
+
+// Prefixes returns the prefixes of b's accounts in key order, without those that another one covers.
+func (b *Book) Prefixes() []string {
+	all := make([]string, len(b.Lines))
+	for i := range b.Lines {
+		all[i] = b.Lines[i].Prefix
+	}
+	slices.Sort(all)
+
+	var outermost []string
+	for _, prefix := range all {
+		isCovered := len(outermost) > 0 && strings.HasPrefix(prefix, outermost[len(outermost)-1])
+		if !isCovered {
+			outermost = append(outermost, prefix)
+		}
+	}
+	return outermost
+}
+
+// IsRecordKey reports whether key is under b's records prefix.
+func (b *Book) IsRecordKey(key string) bool { return strings.HasPrefix(key, b.Records) }
+
+// IsAccountKey reports whether key is under a prefix of b's accounts.
+func (b *Book) IsAccountKey(key string) bool {
+	for i := range b.Lines {
+		if strings.HasPrefix(key, b.Lines[i].Prefix) {
+			return true
+		}
+	}
+	return false
+}
+
+// Account returns the unit and the bounds of a key. A key that sums holds has its account's unit.
+func (b *Book) Account(key string) Account {
+	if owner, isHeld := strings.CutSuffix(key, transfer.HeldSuffix); isHeld {
+		return Account{Unit: b.lookUp(owner).Unit, Min: "0"}
+	}
+	return b.lookUp(key)
+}
+
+// lookUp takes each field from the most specific line that matches key and states that field.
+func (b *Book) lookUp(key string) (a Account) {
+	var minLine, maxLine *Line
+	for i := range b.Lines {
+		line := &b.Lines[i]
+		if !line.matches(key) {
+			continue
+		}
+
+		if line.Unit != "" {
+			a.Unit = line.Unit // Parse has checked that all matching lines agree.
+		}
+		if line.Min != "" && line.overrides(minLine) {
+			minLine, a.Min = line, line.Min
+		}
+		if line.Max != "" && line.overrides(maxLine) {
+			maxLine, a.Max = line, line.Max
+		}
+	}
+	return a
+}
+
+func (l *Line) matches(key string) bool {
+	rest, hasPrefix := strings.CutPrefix(key, l.Prefix)
+	return hasPrefix && strings.HasSuffix(rest, l.Suffix)
+}
+
+// overrides reports whether l is more specific than other, which may be nil. Both must match one key.
+func (l *Line) overrides(other *Line) bool {
+	switch {
+	case other == nil:
+		return true
+	case len(l.Prefix) != len(other.Prefix):
+		return len(l.Prefix) > len(other.Prefix)
+	default:
+		return len(l.Suffix) > len(other.Suffix)
+	}
+}
+
+// covers reports whether l matches every key that other matches.
+func (l *Line) covers(other *Line) bool {
+	return strings.HasPrefix(other.Prefix, l.Prefix) && strings.HasSuffix(other.Suffix, l.Suffix)
+}
+
+// intersects reports whether some key matches both lines.
+func (l *Line) intersects(other *Line) bool {
+	sharesSuffix := strings.HasSuffix(l.Suffix, other.Suffix) || strings.HasSuffix(other.Suffix, l.Suffix)
+	return Overlap(l.Prefix, other.Prefix) && sharesSuffix
+}
+
+// Overlap reports whether some key has both prefixes.
+func Overlap(a, b string) bool { return strings.HasPrefix(a, b) || strings.HasPrefix(b, a) }

@@ -1,0 +1,178 @@
+package accounts
+
+import (
+	"cmp"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"github.com/scribe-ledger/scribe/internal/payments/integer"
+	"github.com/scribe-ledger/scribe/internal/payments/transfer"
+)
+
+// The limits of a document. Every add of every transfer is compared with each line.
+const (
+	MaxDocumentBytes = 64 << 10
+	MaxLines         = 512
+	maxPrefixBytes   = 512 // also of a suffix
+	maxUnitBytes     = 64
+)
+
+// Parse decodes and validates a document of rules. It returns a *Violation for any other text.
+func Parse(text []byte) (*Book, error) {
+	if len(text) > MaxDocumentBytes {
+		return nil, Violate(RuleDocument, "", "the document has %d bytes, but the limit is %d", len(text), MaxDocumentBytes)
+	}
+
+	// A misspelled or repeated field would silently leave an account without its bound.
+	b := new(Book)
+	if err := json.Unmarshal(text, b, json.RejectUnknownMembers(true)); err != nil {
+		return nil, Violate(RuleDocument, "", "%s", explainJSON(err))
+	}
+
+	if v := b.validate(); v != nil {
+		return nil, v
+	}
+	return b, nil
+}
+
+// explainJSON describes an error of the decoder without the names of Go's types.
+func explainJSON(err error) string {
+	if e, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+		return fmt.Sprintf("the document is not valid JSON at byte %d: %v", e.ByteOffset, e.Err)
+	}
+
+	e, ok := errors.AsType[*json.SemanticError](err)
+	switch {
+	case !ok || e.JSONPointer == "":
+		return `the document must be a JSON object with the fields "records" and "accounts"`
+	case errors.Is(e.Err, json.ErrUnknownName):
+		return fmt.Sprintf(`the field %s is unknown; a document has "records" and "accounts", and each line of `+
+			`"accounts" has "prefix", "suffix", "unit", "min" and "max"`, e.JSONPointer)
+	case errors.Is(e.Err, errBound):
+		return fmt.Sprintf("the field %s %v", e.JSONPointer, errBound)
+	default:
+		return fmt.Sprintf("the field %s has the wrong type", e.JSONPointer)
+	}
+}
+
+var errBound = fmt.Errorf("must be %q, or a signed 128-bit integer in the smallest unit, such as cents", Unbounded)
+
+// UnmarshalJSON accepts a bound with or without quotes.
+func (b *Bound) UnmarshalJSON(text []byte) error {
+	digits := string(text)
+	if unquoted, err := strconv.Unquote(digits); err == nil {
+		digits = unquoted
+	}
+
+	if Bound(digits) == Unbounded {
+		*b = Unbounded
+		return nil
+	}
+
+	n, err := integer.Parse([]byte(digits))
+	if err != nil {
+		return errBound
+	}
+	*b = Bound(n.String())
+	return nil
+}
+
+func (b *Book) validate() *Violation {
+	if b.Records == "" || len(b.Records) > maxPrefixBytes {
+		return Violate(RuleDocument, "", `"records" must be the prefix of the transfers' keys, with 1 to %d bytes`, maxPrefixBytes)
+	}
+	if len(b.Lines) == 0 || len(b.Lines) > MaxLines {
+		return Violate(RuleDocument, b.Records, `"accounts" must have 1 to %d lines`, MaxLines)
+	}
+
+	for i := range b.Lines {
+		line := &b.Lines[i]
+		if v := cmp.Or(line.validate(i), b.checkAgainstEarlierLines(i)); v != nil {
+			return v
+		}
+		if Overlap(line.Prefix, b.Records) {
+			return Violate(RuleDocument, line.Prefix, "the accounts overlap the records under %q; give each its own prefix", b.Records)
+		}
+	}
+
+	// A line that no unit reaches has a mistyped prefix or suffix, and would bound nothing.
+	for i := range b.Lines {
+		line := &b.Lines[i]
+		givesUnit := func(other Line) bool { return other.Unit != "" && other.intersects(line) }
+		if !slices.ContainsFunc(b.Lines, givesUnit) {
+			return Violate(RuleDocument, line.Prefix, `no line gives the accounts of line %d a "unit"`, i+1)
+		}
+	}
+	return nil
+}
+
+// validate checks the line with index i by itself.
+func (l *Line) validate(i int) *Violation {
+	fail := func(format string, args ...any) *Violation {
+		return Violate(RuleDocument, l.Prefix, `line %d of "accounts" %s`, i+1, fmt.Sprintf(format, args...))
+	}
+	isInvisible := func(r rune) bool { return !unicode.IsGraphic(r) || unicode.IsSpace(r) }
+
+	switch {
+	case l.Prefix == "" || len(l.Prefix) > maxPrefixBytes || len(l.Suffix) > maxPrefixBytes:
+		return fail(`needs a "prefix" of 1 to %d bytes, and its "suffix" has the same limit`, maxPrefixBytes)
+	case strings.HasSuffix(l.Suffix, transfer.HeldSuffix):
+		return fail("ends in %s, but a held amount takes its rules from its account", transfer.HeldSuffix)
+	case l.Unit == "" && l.Min == "" && l.Max == "":
+		return fail(`states no "unit", "min" or "max"`)
+	case len(l.Unit) > maxUnitBytes || strings.ContainsFunc(l.Unit, isInvisible):
+		return fail(`has the unit %q, but a unit is a word of at most %d bytes`, l.Unit, maxUnitBytes)
+	case l.Min.IsSet() && l.Max.IsSet() && compare(string(l.Min), string(l.Max)) > 0:
+		return fail("has the minimum %s above its maximum %s", l.Min, l.Max)
+	}
+	return nil
+}
+
+func (b *Book) checkAgainstEarlierLines(i int) *Violation {
+	line := &b.Lines[i]
+	for j := range b.Lines[:i] {
+		earlier := &b.Lines[j]
+		if earlier.Prefix == line.Prefix && earlier.Suffix == line.Suffix {
+			return Violate(RuleDocument, line.Prefix, "lines %d and %d have the same prefix and suffix; join them", j+1, i+1)
+		}
+
+		unitsDiffer := line.Unit != "" && earlier.Unit != "" && line.Unit != earlier.Unit
+		if unitsDiffer && line.intersects(earlier) {
+			return Violate(RuleDocument, line.Prefix, "lines %d and %d can match one key, and give it the units %s and %s",
+				j+1, i+1, earlier.Unit, line.Unit)
+		}
+	}
+	return nil
+}
+
+// CheckChange returns a *Violation unless next keeps every account of b, and its unit. Otherwise a change
+// could free a balance from the rules, or turn euros into dollars.
+func (b *Book) CheckChange(next *Book) error {
+	const remedy = "to do that, drop the book and declare it again"
+	for i := range b.Lines {
+		old := &b.Lines[i]
+		if !next.IsAccountKey(old.Prefix) {
+			return Violate(RuleChange, old.Prefix, "the new rules remove these accounts; %s", remedy)
+		}
+
+		keepsUnit := func(line Line) bool { return line.Unit == old.Unit && line.covers(old) }
+		if old.Unit != "" && !slices.ContainsFunc(next.Lines, keepsUnit) {
+			return Violate(RuleChange, old.Prefix, "the new rules take the unit %s from accounts that end in %q; %s",
+				old.Unit, old.Suffix, remedy)
+		}
+	}
+	return nil
+}
+
+// compare compares two valid integers.
+func compare(a, b string) int {
+	x, _ := integer.Parse([]byte(a))
+	y, _ := integer.Parse([]byte(b))
+	return x.Cmp(y)
+}

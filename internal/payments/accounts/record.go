@@ -1,0 +1,121 @@
+package accounts
+
+import (
+	"maps"
+	"math/big"
+	"slices"
+	"strings"
+
+	"github.com/scribe-ledger/scribe/internal/payments/transfer"
+)
+
+// maxKeyBytes is the API's limit for a key.
+const maxKeyBytes = 4096
+
+// CheckRecord returns the first rule that a valid record under a key of b breaks, or nil. If the record
+// is a closing, reservation is the record under [ReservationKey], or nil if there is none.
+//
+// It checks neither that the record's adds follow it, nor that its key is new.
+func (b *Book) CheckRecord(key string, r, reservation *transfer.Record) *Violation {
+	if v := b.checkRecordKey(key, r); v != nil {
+		return v
+	}
+	if r.Outcome == transfer.Declined {
+		return nil // It moves nothing.
+	}
+
+	// The first adds of a hold have the form that package transfer prescribes.
+	ordinary := r.Adds
+	switch {
+	case r.IsReservation():
+		ordinary = r.Adds[:1]
+	case r.IsClosing():
+		if v := checkClosing(key, r, reservation); v != nil {
+			return v
+		}
+		// Returned money is exempt from the payer's maximum, which could otherwise strand it.
+		ordinary = r.Payments()
+	}
+
+	for i := range ordinary {
+		if v := b.checkAdd(&ordinary[i]); v != nil {
+			return v
+		}
+	}
+	return b.checkSums(key, r.Adds)
+}
+
+// ReservationKey returns the key of the reservation that a closing under key belongs to.
+func ReservationKey(key string) (_ string, isClosingKey bool) {
+	return strings.CutSuffix(key, transfer.CloseSuffix)
+}
+
+func (b *Book) checkRecordKey(key string, r *transfer.Record) *Violation {
+	_, isClosingKey := ReservationKey(key)
+	switch {
+	case key == b.RulesKey() || strings.HasSuffix(key, transfer.DataSuffix):
+		return Violate(RuleRecordFormat, key, "this key cannot hold a transfer's record; choose another id")
+	case isClosingKey != r.IsClosing():
+		// Any other record there would keep the hold from ever being closed.
+		return Violate(RuleHold, key, "a key that ends in %s is for the capture or the void of a hold, and for nothing else",
+			transfer.CloseSuffix)
+	case r.IsReservation() && len(key+transfer.CloseSuffix+transfer.DataSuffix) > maxKeyBytes:
+		return Violate(RuleHold, key, "the key leaves no space for the suffix of its capture or void; choose a shorter id")
+	}
+	return nil
+}
+
+func checkClosing(key string, closing, reservation *transfer.Record) *Violation {
+	if reservation == nil || !reservation.OpensHold() {
+		return Violate(RuleHold, key, "no hold was reserved under this id")
+	}
+
+	want, err := reservation.ClosingAdds(closing.Payments())
+	if err != nil {
+		return Violate(RuleHold, key, "%v", err)
+	}
+	if !slices.Equal(closing.Adds, want) {
+		return Violate(RuleHold, key, "the record must release all %v that %q has reserved, and return what it does not pay",
+			reservation.Reserved(), reservation.Payer())
+	}
+	return nil
+}
+
+// checkAdd checks an add that the caller has chosen. Only the bound in the add's direction counts, so an
+// account that is below its minimum can still be credited.
+func (b *Book) checkAdd(add *transfer.Add) *Violation {
+	if strings.HasSuffix(add.Key, transfer.HeldSuffix) {
+		return Violate(RuleHold, add.Key, "only the reservation, the capture and the void of a hold change a held amount")
+	}
+
+	account := b.Account(add.Key)
+	direction := compare(add.Amount, "0")
+	switch {
+	case account.Unit == "":
+		return Violate(RuleUnit, add.Key, "the book of %q gives this key no unit, so it is not one of its accounts", b.Records)
+	case direction < 0 && account.Min.IsSet() && (add.Min == "" || compare(add.Min, string(account.Min)) < 0):
+		return Violate(RuleMinimum, add.Key, "a debit of this account must state a minimum of at least %s", account.Min)
+	case direction > 0 && account.Max.IsSet() && (add.Max == "" || compare(add.Max, string(account.Max)) > 0):
+		return Violate(RuleMaximum, add.Key, "a credit of this account must state a maximum of at most %s", account.Max)
+	}
+	return nil
+}
+
+// checkSums uses integers of any size, because a sum that wrapped around could pass for 0.
+func (b *Book) checkSums(key string, adds []transfer.Add) *Violation {
+	sums := make(map[string]*big.Int, 1)
+	for i := range adds {
+		unit, amount := b.Account(adds[i].Key).Unit, adds[i].Change()
+		if sum := sums[unit]; sum != nil {
+			amount.Add(amount, sum)
+		}
+		sums[unit] = amount
+	}
+
+	maps.DeleteFunc(sums, func(_ string, sum *big.Int) bool { return sum.Sign() == 0 })
+	if len(sums) == 0 {
+		return nil
+	}
+	unit := slices.Min(slices.Collect(maps.Keys(sums)))
+	return Violate(RuleBalanced, key, "its adds in %s sum to %v, but the adds in each unit must sum to 0", unit, sums[unit])
+}

@@ -1,0 +1,243 @@
+package accounts
+
+import (
+	"bytes"
+	"strings"
+
+	"github.com/scribe-ledger/scribe/internal/payments/integer"
+	"github.com/scribe-ledger/scribe/internal/payments/transfer"
+)
+
+// A Write is what the rules need to know about an atomic write.
+type Write struct {
+	Ops     []Op
+	IsBatch bool
+	// FindRecord returns the live record under a key, or nil if there is none. It is called for each closing
+	// whose reservation is not among Ops. A reservation never changes, so any state that has it will do.
+	FindRecord func(key string) (*transfer.Record, error)
+}
+
+// An Op is a put, a delete or an add.
+type Op struct {
+	Key         string
+	IsDelete    bool
+	Add         *transfer.Add // nil unless the op is an add
+	ContentType string
+	Value       []byte
+	HasSubject  bool
+}
+
+// A Demand is a condition under which an op keeps the rules. Only applying the write can decide it.
+type Demand struct {
+	OpIndex int
+	Kind    DemandKind
+}
+
+// A DemandKind is the state that a Demand requires of its op's key.
+type DemandKind uint8
+
+const (
+	// NeverWritten excludes a deleted key too, because the id of a deleted record has been paid.
+	NeverWritten DemandKind = iota + 1
+	// Absent is for a closing, which must stay possible even if its key was used before the book.
+	Absent
+	// ZeroBalance is for the delete of an account.
+	ZeroBalance
+)
+
+// Violation returns the violation of a write whose op on key has failed the demand.
+func (d Demand) Violation(key string) *Violation {
+	v := Violate(RuleRecordOnce, key, "this key has been written before, and a record is never replaced; choose a new id")
+	if d.Kind == ZeroBalance {
+		v = Violate(RuleTransfersOnly, key, "an account can be deleted only while its balance is 0")
+	}
+	v.OpIndex = d.OpIndex
+	return v
+}
+
+// CheckWrite returns the conditions that the node must add to w. It returns a *Violation if w breaks a
+// rule whatever the state of its keys, and otherwise only an error of w.FindRecord.
+func (t *Table) CheckWrite(w Write) ([]Demand, error) {
+	c := writeCheck{Write: w}
+	for c.next < len(w.Ops) {
+		first := c.next
+		c.next++
+
+		v, err := c.checkOp(t.Find(w.Ops[first].Key), first)
+		if err != nil {
+			return nil, err
+		}
+		if v != nil {
+			v.OpIndex = c.findOp(v.Key, first)
+			return nil, v
+		}
+	}
+	return c.demands, nil
+}
+
+// A writeCheck walks through the ops of a write. A record consumes the ops that belong to it.
+type writeCheck struct {
+	Write
+	next    int // the first op that has not been consumed
+	demands []Demand
+	records map[string]*transfer.Record // of the consumed ops
+}
+
+// findOp returns the index of the first op on key from op first on, or first if there is none.
+func (c *writeCheck) findOp(key string, first int) int {
+	for i := first; i < len(c.Ops); i++ {
+		if c.Ops[i].Key == key {
+			return i
+		}
+	}
+	return first
+}
+
+// checkOp checks op i, which no record has consumed. b is its book, or nil.
+func (c *writeCheck) checkOp(b *Book, i int) (*Violation, error) {
+	op := &c.Ops[i]
+	switch {
+	case b == nil && c.IsBatch && IsHoldRecord(op.ContentType, op.Value):
+		// Nothing would keep other writes from the held money. Imports, which are not batches, can copy such records.
+		return Violate(RuleBookRequired, op.Key, "a hold needs a book that has this key; declare one with scribe accounts set"), nil
+	case b == nil:
+		return nil, nil
+	case b.IsRecordKey(op.Key):
+		return c.checkTransfer(b, i)
+	case op.IsDelete:
+		c.demands = append(c.demands, Demand{i, ZeroBalance})
+		return nil, nil
+	case op.Add != nil && op.Add.Amount == "0":
+		return b.checkAdd(op.Add), nil
+	}
+	return Violate(RuleTransfersOnly, op.Key, "this account changes only through a transfer whose record is under %q", b.Records), nil
+}
+
+// IsHoldRecord reports whether a value is the record of a hold. It parses hardly any other record.
+func IsHoldRecord(contentType string, value []byte) bool {
+	if contentType != integer.TransferContentType {
+		return false
+	}
+	mayHaveField := bytes.Contains(value, []byte(`"hold"`)) || bytes.Contains(value, []byte(`\u006`))
+	if !mayHaveField {
+		return false // Each letter of that name has an escape with this start.
+	}
+
+	r, err := transfer.Parse(value)
+	return err == nil && r.Hold != nil
+}
+
+// checkTransfer checks the record in op i, and consumes its data and its adds.
+func (c *writeCheck) checkTransfer(b *Book, i int) (*Violation, error) {
+	key := c.Ops[i].Key
+	r, v := parseRecord(b, &c.Ops[i])
+	if v != nil {
+		return v, nil
+	}
+
+	// Conditions see only the state before the write, so they would let a key be written twice.
+	if c.records[key] != nil {
+		return Violate(RuleRecordOnce, key, "the write has two records under this key"), nil
+	}
+	if c.records == nil {
+		c.records = make(map[string]*transfer.Record, 1)
+	}
+	c.records[key] = r
+
+	kind := NeverWritten
+	var reservation *transfer.Record
+	if reservationKey, isClosingKey := ReservationKey(key); isClosingKey {
+		var err error
+		if reservation, err = c.findReservation(reservationKey); err != nil {
+			return nil, err
+		}
+		kind = Absent
+	}
+	c.demands = append(c.demands, Demand{i, kind})
+
+	if v := b.CheckRecord(key, r, reservation); v != nil {
+		return v, nil
+	}
+	if v := c.consumeData(key, r, kind); v != nil {
+		return v, nil
+	}
+	return c.consumeAdds(key, r), nil
+}
+
+func parseRecord(b *Book, op *Op) (*transfer.Record, *Violation) {
+	if op.IsDelete {
+		return nil, Violate(RuleRecordOnce, op.Key, "a record cannot be deleted, because its id could then be paid again")
+	}
+	if op.Add != nil || op.HasSubject || op.ContentType != integer.TransferContentType {
+		return nil, Violate(RuleTransfersOnly, op.Key, "only the records of transfers can be stored under %q", b.Records)
+	}
+
+	r, err := transfer.Parse(op.Value)
+	if err != nil {
+		return nil, Violate(RuleRecordFormat, op.Key, "the value is not a transfer's record: %v", err)
+	}
+	return r, nil
+}
+
+func (c *writeCheck) findReservation(key string) (*transfer.Record, error) {
+	if r := c.records[key]; r != nil {
+		return r, nil
+	}
+	return c.FindRecord(key)
+}
+
+func (c *writeCheck) consumeData(key string, r *transfer.Record, kind DemandKind) *Violation {
+	if !r.HasSubject {
+		return nil
+	}
+
+	dataKey := key + transfer.DataSuffix
+	if c.next == len(c.Ops) || c.Ops[c.next].Key != dataKey || !c.Ops[c.next].HasSubject {
+		return Violate(RuleRecordAdds, key, "the record must be followed by its data under %q, with a subject", dataKey)
+	}
+	c.demands = append(c.demands, Demand{c.next, kind})
+	c.next++
+	return nil
+}
+
+func (c *writeCheck) consumeAdds(key string, r *transfer.Record) *Violation {
+	if r.Outcome != transfer.Applied {
+		return nil
+	}
+
+	for n, want := range r.Adds {
+		isPresent := c.next < len(c.Ops) && c.Ops[c.next].Add != nil && *c.Ops[c.next].Add == want
+		if !isPresent {
+			return Violate(RuleRecordAdds, key, "the record must be followed in its batch by exactly its adds, with their bounds, "+
+				"but its add %d, to %q, is missing or differs", n+1, want.Key)
+		}
+		c.next++
+	}
+	return nil
+}
+
+// CheckExisting returns the rule that a live key breaks by being there when it comes under b, or nil.
+// It cannot see whether a hold's two records are both there; the caller checks that.
+func (b *Book) CheckExisting(op *Op) *Violation {
+	if b.IsRecordKey(op.Key) {
+		_, isClosingKey := ReservationKey(op.Key)
+		switch {
+		case op.Key == b.RulesKey():
+			return Violate(RuleOpeningState, op.Key, "the book's rules need this key; delete its value")
+		case isClosingKey && !IsHoldRecord(op.ContentType, op.Value):
+			return Violate(RuleOpeningState, op.Key, "keys that end in %s are for holds; move this value", transfer.CloseSuffix)
+		}
+		return nil
+	}
+
+	balance, err := integer.ParseValue(op.Value)
+	switch {
+	case err != nil || op.HasSubject:
+		return Violate(RuleOpeningState, op.Key, "an account must hold an integer without a subject; move or delete this value")
+	case b.Account(op.Key).Unit == "":
+		return Violate(RuleOpeningState, op.Key, "no line gives this key a unit; add a line, or move or delete the key")
+	case strings.HasSuffix(op.Key, transfer.HeldSuffix) && balance != (integer.Int{}):
+		return Violate(RuleOpeningState, op.Key, "keys that end in %s are for holds, and must start at 0; move this balance", transfer.HeldSuffix)
+	}
+	return nil
+}
