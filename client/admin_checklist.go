@@ -23,7 +23,7 @@ type Checklist struct {
 
 // MarkChecklist records an operator's statement about the latest restore or recovery, and returns the
 // steps that remain. The mark "original-lost" declares the original cluster lost, which a rehearsal must
-// never do. "erasures", "verifier-key" and "no-backup" each end a step, and "erasures" also ends
+// never do. "erasures", "accounts", "verifier-key" and "no-backup" each end a step, and "erasures" also ends
 // [Checklist.ValuesWithheld]. It needs the admin role, and is safe to repeat.
 func (c *Client) MarkChecklist(ctx context.Context, mark string) (out Checklist, err error) {
 	err = c.doJSON(ctx, &call{method: http.MethodPost, target: "/v1/admin/checklist?mark=" + url.QueryEscape(mark)}, &out)

@@ -38,6 +38,8 @@
 //   - Manage the indexes of queries: [Client.AddIndex], [Client.AwaitIndex], [Client.Indexes],
 //     [Client.RebuildIndex], [Client.DropIndex].
 //   - Move money: [Client.SubmitTransfer], [Client.SubmitTransfers].
+//   - Make the ledger enforce double entry: [Client.SetAccountRules], [Client.AccountRules],
+//     [Client.DropAccountRules].
 //   - Change one balance, or list its changes with their amounts: [Client.Add], [Client.Statement].
 //   - Close the client: [Client.Close], [Client.CloseIdleConnections].
 //
@@ -296,6 +298,7 @@ package client
 //	watch        watches
 //	tx           transactions
 //	writer       bulk writes
+//	accounts     the rules of books
 //	transfer     transfers between balances, singly and in lists
 //	statement    the changes of a balance, with their batches and transfers
 //	subject      erasure and its receipts

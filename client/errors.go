@@ -63,6 +63,11 @@ const (
 	CodeNotAnInteger    Code = "not_an_integer"   // 409: the key of an add holds another value
 	CodeAddToSubject    Code = "add_to_subject"   // 409: the key of an add has a subject
 
+	// CodeRuleViolated means that a write or a document breaks the [AccountRules]; see Error.Rule. Nothing was
+	// recorded, so a transfer's id stays open.
+	CodeRuleViolated Code = "rule_violated"
+	CodeBookNotFound Code = "book_not_found"
+
 	// CodeAttemptCancelled (409) means that another call with the idempotency key was rejected while this
 	// one was in progress. The write was not applied.
 	CodeAttemptCancelled Code = "attempt_cancelled"
@@ -106,7 +111,8 @@ type Error struct {
 	SubjectID string // with CodeErased; Seq is then the erased version
 	Expired   bool   // with CodeErased; as in Entry
 
-	Key     string   // of a rejected add
+	Rule    string   // with CodeRuleViolated, such as "minimum"
+	Key     string   // of a rejected add, or the one that breaks Rule
 	Balance *big.Int // before that add, if its result violates a bound or overflows; otherwise nil
 
 	// Final indicates that no attempt with the write's idempotency key that began before this rejection
@@ -231,6 +237,7 @@ type wireProblem struct {
 	Key       *string `json:"key"`
 	KeyB64    *string `json:"key_b64"`
 	Balance   string  `json:"balance"`
+	Rule      string  `json:"rule"`
 	Expired   bool    `json:"expired"`
 	Forgotten bool    `json:"forgotten"`
 	wireRejections
@@ -260,6 +267,7 @@ func (p *wireProblem) addTo(e *Error) {
 
 	e.Code = Code(sanitizeText(string(p.Code)))
 	e.Key, _, _ = verify.JoinBytes(p.Key, p.KeyB64)
+	e.Rule = sanitizeText(p.Rule)
 	e.Balance = parseBalance(p.Balance)
 	e.Expired = p.Expired && e.Code == CodeErased
 	if p.OpIndex != nil {
@@ -313,12 +321,17 @@ type wireFailure struct {
 	Detail string  `json:"detail"`
 	Resume *uint64 `json:"resume"` // last line only
 	// Position identifies Resume in the ledger's history. Only a watch has it.
-	Position  string `json:"position"`
-	Forgotten bool   `json:"forgotten"` // only in a stream
+	Position  string  `json:"position"`
+	Forgotten bool    `json:"forgotten"` // only in a stream
+	Rule      string  `json:"rule"`
+	Key       *string `json:"key"` // that breaks Rule
+	KeyB64    *string `json:"key_b64"`
 	wireRejections
 }
 
 func (w *wireFailure) toError(endpoint string, h http.Header) *Error {
+	key, _, _ := verify.JoinBytes(w.Key, w.KeyB64)
 	return w.addTo(&Error{Endpoint: endpoint, Status: w.Status, Code: Code(sanitizeText(w.Code)), Detail: sanitizeText(w.Detail),
+		Rule: sanitizeText(w.Rule), Key: key,
 		RequestID: sanitizeText(h.Get("X-Request-ID")), isFromLedger: w.Code != "", isForgotten: w.Forgotten})
 }

@@ -45,6 +45,7 @@ var responseForms = []struct {
 	{"/v1/history/", hasField("entries")},
 	{"/v1/range", hasField("entries")},
 	{"/v1/entries", hasField("entries")},
+	{"/v1/accounts", hasField("books", "records")},
 	{"/v1/index", hasField("entries", "indexes")},
 	{"/v1/subjects/", hasField("entries", "erased")},
 	{auditsPath, hasField("audits")},

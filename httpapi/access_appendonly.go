@@ -96,23 +96,6 @@ func (c *call) explainAppendOnly(cmd *ledger.Command, err error) error {
 		return err
 	}
 	op := &cmd.Ops[failed.OpIndex]
-	for _, own := range op.Conditions[:len(op.Conditions)-1] {
-		isLive, lookupErr := c.isPut(op.Key, failed.Seq)
-		if lookupErr != nil {
-			return classifyError(lookupErr, false)
-		}
-		if !own.Holds(ledger.Lookup{Exists: true, Live: isLive, Seq: failed.Seq}) {
-			return err
-		}
-	}
-	return notAppended(failed.OpIndex, "the key was written before")
-}
-
-// isPut reports whether a committed version of key is a put.
-func (c *call) isPut(key []byte, seq uint64) (bool, error) {
-	_, err := c.peekCommitted(key, ledger.Selector{Kind: ledger.AsOfSeq, Seq: seq})
-	if errors.As(err, new(*ledger.NotFoundError)) {
-		return false, nil
-	}
-	return err == nil, err
+	own := op.Conditions[:len(op.Conditions)-1]
+	return c.blameRestriction(op.Key, own, failed, notAppended(failed.OpIndex, "the key was written before"))
 }

@@ -122,6 +122,16 @@ func (h keysHandler) withBackend(b *Backend) keysHandler {
 	return h
 }
 
+// accountsHandler lists, declares and drops books.
+type accountsHandler struct {
+	backend *Backend
+}
+
+func (h accountsHandler) withBackend(b *Backend) accountsHandler {
+	h.backend = b
+	return h
+}
+
 // indexHandler lists, adds, rebuilds and drops indexes.
 type indexHandler struct {
 	backend *Backend

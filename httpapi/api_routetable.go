@@ -3,6 +3,7 @@ package httpapi
 import (
 	"slices"
 
+	"github.com/scribe-ledger/scribe/internal/payments/accounts"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
@@ -27,6 +28,7 @@ func (a *API) declareRoutes() []routeSpec {
 		newStreamHandler(a.closing, &a.opt, a.budget, kv.writes.writers).routes(kv),
 		proofHandler{opt: &a.opt, evidence: a.evidence}.routes(),
 		indexHandler{}.routes(),
+		accountsHandler{}.routes(),
 		subjects.routes(),
 		tenantHandler{subjects: subjects}.routes(),
 		keysHandler{}.routes(),
@@ -176,6 +178,19 @@ func (h proofHandler) routes() []routeSpec {
 		{pattern: "GET /tile/*tile", class: classTile, handler: on(proofHandler.getTile),
 			needs: anyOf(access.Inspect), homeName: "tiles", homePath: "/tile/{level}/{index}",
 			params: paramNames(freshParams)},
+	}
+}
+
+func (h accountsHandler) routes() []routeSpec {
+	on := bind(h.withBackend)
+	return []routeSpec{
+		{pattern: "GET /v1/accounts", class: classManifest, handler: on(accountsHandler.listBooks),
+			needs: anyOf(access.Inspect, access.Operate), params: paramNames(freshParams)},
+		{pattern: "PUT /v1/accounts", class: classAdmin, handler: on(accountsHandler.setBook),
+			needs: anyOf(access.Administer), audit: AuditAdmin, writes: true, level: accounts.Level},
+		{pattern: "DELETE /v1/accounts", class: classAdmin, handler: on(accountsHandler.dropBook),
+			needs: anyOf(access.Administer), audit: AuditAdmin, writes: true, level: accounts.Level,
+			params: paramNames("records")},
 	}
 }
 

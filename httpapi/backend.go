@@ -55,6 +55,7 @@ type Member struct {
 	Writes   Writer
 	Keys     KeyManager
 	Indexes  IndexManager
+	Books    BookManager
 	Signer   Signer
 	Cluster  Membership
 	Storage  Maintainer

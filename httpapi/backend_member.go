@@ -4,7 +4,9 @@ import (
 	"context"
 	"io"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/bookplan"
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
+	"github.com/scribe-ledger/scribe/internal/payments/accounts"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/retention"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
@@ -70,6 +72,11 @@ type KeyManager interface {
 	ReplaceKey(ctx context.Context, principal string, r nodeapi.KeyReplacement) (nodeapi.ReplacedKey, error)
 	// CheckAdmins returns an error if the last known admin keys must not authorize a failover.
 	CheckAdmins() error
+}
+
+// BookManager declares, changes and drops books.
+type BookManager interface {
+	ChangeBook(ctx context.Context, c bookplan.Change) ([]accounts.Total, error)
 }
 
 // IndexManager adds, rebuilds and drops indexes. Its methods return the errors of package index, or

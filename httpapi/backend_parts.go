@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/clock"
+	"github.com/scribe-ledger/scribe/internal/payments/accounts"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
@@ -79,6 +80,8 @@ type EntryReader interface {
 	// Indexes returns the indexes, or nil if the ledger never had one. The table is at least as new
 	// as any entry that the caller has read.
 	Indexes() *index.Table
+	// Books returns the books, or nil if the ledger has never had one.
+	Books() *accounts.Table
 	// QueryIndex iterates over the documents that an index selects. It can return ErrIndexNotReady.
 	QueryIndex(q ledger.IndexQuery) (ledger.IndexIterator, error)
 	// Erasure returns the state of erasure, which is never nil.

@@ -3,12 +3,20 @@ package httpapi
 import (
 	"context"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/bookplan"
+	"github.com/scribe-ledger/scribe/internal/payments/accounts"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger"
 )
 
 // The model has no indexes and no subjects. Their tests use real nodes.
+
+func (m *model) Books() *accounts.Table { return nil }
+
+func (m *model) ChangeBook(context.Context, bookplan.Change) ([]accounts.Total, error) {
+	return nil, bookplan.ErrNotFound
+}
 
 func (m *model) Indexes() *index.Table { return nil }
 

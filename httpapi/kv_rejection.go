@@ -34,7 +34,33 @@ func (c *call) explainRejection(cmd *ledger.Command, err error) error {
 		explained.Err = c.explainRejection(cmd, final.Err)
 		return &explained
 	}
-	return explainAdd(cmd, c.explainAppendOnly(cmd, err))
+	err = c.explainAppendOnly(cmd, err)
+	err = c.explainDemand(cmd, err)
+	return explainAdd(cmd, err)
+}
+
+// blameRestriction returns failed if one of the caller's own conditions fails for the version of key that it
+// names. Otherwise a condition that the node has added is the cause, and it returns restriction.
+func (c *call) blameRestriction(key []byte, own []ledger.Condition, failed *ledger.PreconditionError, restriction error) error {
+	for _, condition := range own {
+		isLive, err := c.isPut(key, failed.Seq)
+		if err != nil {
+			return classifyError(err, false)
+		}
+		if !condition.Holds(ledger.Lookup{Exists: true, Live: isLive, Seq: failed.Seq}) {
+			return failed
+		}
+	}
+	return restriction
+}
+
+// isPut reports whether a committed version of key is a put.
+func (c *call) isPut(key []byte, seq uint64) (bool, error) {
+	_, err := c.peekCommitted(key, ledger.Selector{Kind: ledger.AsOfSeq, Seq: seq})
+	if errors.As(err, new(*ledger.NotFoundError)) {
+		return false, nil
+	}
+	return err == nil, err
 }
 
 // finalProblem returns the problem of a final rejection.

@@ -98,7 +98,8 @@ func (u *usage) throttle(ctx context.Context, n int) {
 // appendFailure appends p as one line of a streaming response.
 func appendFailure(dst []byte, p *problem) []byte {
 	dst = fmt.Appendf(dst, `{"status":%d,"code":"%s","detail":`, p.status, p.code)
-	return append(appendRetryFields(jsonenc.AppendString(dst, p.detail), p), "}\n"...)
+	dst = appendKeyFields(jsonenc.AppendString(dst, p.detail), p)
+	return append(appendRetryFields(dst, p), "}\n"...)
 }
 
 // appendEnd appends the last line of a watch or stream, which gives the reason for ending and the

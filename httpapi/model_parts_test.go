@@ -38,7 +38,7 @@ type fakeMember interface {
 // backendOf returns the backend whose parts are all m.
 func backendOf(m fakeMember) *Backend {
 	return &Backend{Status: m, Keys: m, View: viewOf(m), Store: m, Replica: m,
-		Member: &Member{Writes: m, Keys: m, Indexes: m, Signer: m, Cluster: m, Storage: m, Recovery: m}}
+		Member: &Member{Writes: m, Keys: m, Indexes: m, Books: m, Signer: m, Cluster: m, Storage: m, Recovery: m}}
 }
 
 // viewOf returns the view whose parts are all m. It has Extracts only if m adds ProveAnswer to a model.

@@ -365,6 +365,62 @@ paths:
             application/x-ndjson: {schema: {$ref: '#/components/schemas/Entry'}}
             application/vnd.scribe.list: {schema: {$ref: '#/components/schemas/BinaryList'}}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/accounts:
+    get:
+      operationId: listAccountRules
+      summary: List the rules of the books
+      parameters:
+        - $ref: '#/components/parameters/consistency'
+        - $ref: '#/components/parameters/max_staleness'
+      responses:
+        '200':
+          description: The books. An access key with prefixes sees those whose records it can read.
+          headers:
+            X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+            X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [books]
+                properties:
+                  books: {type: array, items: {$ref: '#/components/schemas/AccountRules'}}
+        default: {$ref: '#/components/responses/Problem'}
+    put:
+      operationId: setAccountRules
+      summary: Declare a book, or change its bounds or add accounts to it
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/AccountRules'}}
+      responses:
+        '200':
+          description: The book has these rules. The totals are those of its existing accounts, one for each unit.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [records, totals]
+                properties:
+                  records: {type: string}
+                  totals: {type: array, items: {$ref: '#/components/schemas/UnitTotal'}}
+        default: {$ref: '#/components/responses/Problem'}
+    delete:
+      operationId: dropAccountRules
+      summary: End the rules of a book that has no open hold
+      parameters:
+        - {name: records, in: query, required: true, schema: {type: string}, description: The records prefix of the book.}
+      responses:
+        '200':
+          description: The book's keys no longer have rules.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [records]
+                properties:
+                  records: {type: string}
+        default: {$ref: '#/components/responses/Problem'}
   /v1/index:
     get:
       operationId: listIndexes
@@ -1103,7 +1159,7 @@ paths:
         `membership_conflict`. See docs/reference/backups.md#steps-after-a-restore-or-a-recovery.
       parameters:
         - {name: mark, in: query, required: true, schema: {type: string},
-           description: 'original-lost, or the mark of a step: erasures, verifier-key or no-backup.'}
+           description: 'original-lost, or the mark of a step: erasures, accounts, verifier-key or no-backup.'}
       responses:
         '200':
           description: A quorum has stored the mark.
@@ -2421,8 +2477,33 @@ components:
         range_not_satisfiable, idempotency_mismatch, rate_limited, corrupt, internal, cold_unavailable, overloaded, no_leader, not_ready,
         no_signer, history_changed, outcome_unknown, disk_full, idempotency_key_not_found, erased, key_store_unavailable, read_log_unavailable,
         subject_key_missing, subject_key_lost, erasure_not_configured, legal_hold, subject_not_found, subject_required, value_erased,
-        bound_violated, integer_overflow, not_an_integer, add_to_subject, attempt_cancelled,
+        bound_violated, integer_overflow, not_an_integer, add_to_subject, attempt_cancelled, rule_violated, book_not_found,
         subject_ambiguous, subject_erased, tenant_exists, confirmation_required, expiry_blocked]
+    AccountRules:
+      type: object
+      description: The rules of a book, as specified in docs/reference/format/accounts.md.
+      required: [records, accounts]
+      properties:
+        records: {type: string, description: The prefix of the transfers' records.}
+        accounts: {type: array, minItems: 1, maxItems: 512, items: {$ref: '#/components/schemas/AccountLine'}}
+        set_by: {type: string, description: The access key that has declared this version. The node sets it.}
+    AccountLine:
+      type: object
+      required: [prefix]
+      properties:
+        prefix: {type: string}
+        suffix: {type: string}
+        unit: {type: string}
+        min: {type: string, description: 'A decimal integer, or `none` to lift the bound of a less specific line.'}
+        max: {type: string, description: Like `min`.}
+    UnitTotal:
+      type: object
+      required: [unit, accounts, sum, out_of_bounds]
+      properties:
+        unit: {type: string}
+        accounts: {type: integer, format: int64, minimum: 0}
+        sum: {type: string, description: 'A decimal integer, which includes the held amounts.'}
+        out_of_bounds: {type: integer, format: int64, minimum: 0, description: The accounts that are below their minimum or above their maximum.}
     BinaryList:
       type: string
       format: binary
@@ -2477,7 +2558,8 @@ components:
         code: {$ref: '#/components/schemas/Code'}
         request_id: {type: string}
         op_index: {type: integer, format: int64, minimum: 0}
-        key: {type: string, description: The key of a rejected add.}
+        rule: {type: string, description: 'With rule_violated, the name of the account rule.'}
+        key: {type: string, description: 'The key of a rejected add, or the one that breaks the rule.'}
         key_b64: {type: string, format: byte}
         balance: {type: string, description: The value before a rejected add.}
         rejections: {type: integer, format: int64, minimum: 0, description: 'Marks a final rejection, and counts those of the idempotency key.'}
@@ -2566,6 +2648,9 @@ components:
         status: {type: integer, format: int64, minimum: 0}
         code: {$ref: '#/components/schemas/Code'}
         detail: {type: string}
+        rule: {type: string, description: As in a problem.}
+        key: {type: string}
+        key_b64: {type: string, format: byte}
         rejections: {type: integer, format: int64, minimum: 0, description: As in a problem.}
         rejection_age_us: {type: integer, format: int64, minimum: 0}
         forgotten: {type: boolean, description: As in a problem. The stream continues.}

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/payments/accounts"
 	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
@@ -61,6 +62,8 @@ const (
 	codeOverflow          = "integer_overflow"
 	codeNotInteger        = "not_an_integer"
 	codeAddToSubject      = "add_to_subject"
+	codeRuleViolated      = "rule_violated"
+	codeBookNotFound      = "book_not_found"
 	codeCancelled         = "attempt_cancelled"
 	codeCorrupt           = "corrupt"
 	codeInternal          = "internal"
@@ -103,7 +106,8 @@ type problem struct {
 	seq       uint64
 	subjectID string // X-Scribe-Subject-Id of an erased value, or of one whose key is missing
 	isExpired bool   // the erased value has expired
-	key       []byte // of a rejected add
+	key       []byte // of a rejected add, or the one that breaks rule
+	rule      accounts.Rule
 	balance   string // before a rejected add, if that is an integer
 	allow     string // Allow header of a 405
 	size      int    // value size, for the Content-Range of a 416
@@ -157,6 +161,8 @@ func failedOp(err error) (index int, isCheck, ok bool) {
 		return e.OpIndex, false, true
 	} else if e, ok := errors.AsType[*ledger.AddError](err); ok {
 		return e.OpIndex, false, true
+	} else if e, ok := errors.AsType[*accounts.Violation](err); ok {
+		return e.OpIndex, false, true
 	} else if e, ok := errors.AsType[*appendOnlyError](err); ok {
 		return e.index, false, true
 	}
@@ -178,10 +184,13 @@ func classifyError(err error, write bool) *problem {
 		rejected    *nodeapi.ChangeError
 		invalid     *request.Error
 		corrupt     *vfs.CorruptError
+		violation   *accounts.Violation
 	)
 	switch {
 	case errors.As(err, &p):
 		return p
+	case errors.As(err, &violation):
+		return violationProblem(violation)
 	case errors.As(err, &notFound):
 		p = &problem{status: http.StatusNotFound, code: codeKeyNotFound, detail: "the key was never written"}
 		if notFound.Tombstone {
@@ -356,6 +365,10 @@ func (p *problem) title() string {
 		return "This server cannot sign answers"
 	case codeProofUnavailable:
 		return "No state proof is available"
+	case codeRuleViolated:
+		return "An account rule is broken"
+	case codeBookNotFound:
+		return "No such book"
 	case codeIndexNotFound:
 		return "There is no such index"
 	case codeIndexBuilding:
@@ -467,9 +480,7 @@ func appendProblem(dst []byte, p *problem, requestID []byte) []byte {
 		dst = append(dst, `,"op_index":`...)
 		dst = strconv.AppendInt(dst, int64(p.opIndex), 10)
 	}
-	if p.key != nil {
-		dst = jsonenc.AppendBytesField(append(dst, ','), "key", p.key)
-	}
+	dst = appendKeyFields(dst, p)
 	if p.isExpired {
 		dst = append(dst, `,"expired":true`...)
 	}
@@ -477,6 +488,17 @@ func appendProblem(dst []byte, p *problem, requestID []byte) []byte {
 		dst = jsonenc.AppendString(append(dst, `,"balance":`...), p.balance)
 	}
 	return append(appendRetryFields(dst, p), "}\n"...)
+}
+
+// appendKeyFields adds the key that p is about, and the rule that it breaks, to an open JSON object.
+func appendKeyFields(dst []byte, p *problem) []byte {
+	if p.key != nil {
+		dst = jsonenc.AppendBytesField(append(dst, ','), "key", p.key)
+	}
+	if p.rule != "" {
+		dst = jsonenc.AppendString(append(dst, `,"rule":`...), string(p.rule))
+	}
+	return dst
 }
 
 // appendRetryFields adds the fields that end a client's retries to an open JSON object.

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/scribe-ledger/scribe/internal/base/quota"
+	"github.com/scribe-ledger/scribe/internal/payments/accounts"
 	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/command"
@@ -186,7 +187,7 @@ func (s *writeStream) proposeGroup(g *commitGroup) (end error) {
 			done = append(done, streamResult{first: outcome.Receipt.FirstSeq, count: uint64(ops), isReplayed: isMarked})
 			continue
 		}
-		if ops > 1 && end == nil && errors.As(outcome.Err, new(*ledger.SubjectError)) {
+		if ops > 1 && end == nil && isAboutOneOp(outcome.Err) {
 			if err := s.results.add(s.intake, done); err != nil {
 				return err
 			}
@@ -211,7 +212,7 @@ func (s *writeStream) proposeGroup(g *commitGroup) (end error) {
 }
 
 // proposeSingly proposes steps again with a command for each operation, so that an operation which
-// cannot inherit a subject does not fail its neighbors.
+// cannot inherit a subject, or breaks an account rule, does not fail its neighbors.
 func (s *writeStream) proposeSingly(steps []commitStep) error {
 	var singles []commitStep
 	for _, step := range steps {
@@ -284,11 +285,16 @@ func keyedRunGroup(run []*request.StreamOp) *commitGroup {
 	return &commitGroup{steps: []commitStep{{command: cmd}}, commands: []*ledger.Command{cmd}}
 }
 
-// isRunRejected reports whether a run was rejected because of its claims, or of the subject of one
+// isRunRejected reports whether a run was rejected because of its claims, or of one
 // key. A run that repeats one of its own idempotency keys has invalid claims.
 func isRunRejected(cmd *ledger.Command, err error) bool {
 	return len(cmd.Claims) > 0 && (errors.Is(err, ledger.ErrIdempotencyMismatch) || errors.Is(err, command.ErrClaims) ||
-		errors.As(err, new(*ledger.SubjectError)))
+		isAboutOneOp(err))
+}
+
+// isAboutOneOp reports whether the node has rejected a command for the subject or the book of one key.
+func isAboutOneOp(err error) bool {
+	return errors.As(err, new(*ledger.SubjectError)) || errors.As(err, new(*accounts.Violation))
 }
 
 // maxStreamCommands limits the in-flight commands of all streams to a quarter of the node's

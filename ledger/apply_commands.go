@@ -1,8 +1,10 @@
 package ledger
 
 import (
+	"cmp"
 	"fmt"
 
+	"github.com/scribe-ledger/scribe/internal/payments/accounts"
 	"github.com/scribe-ledger/scribe/internal/storage/memtable"
 	"github.com/scribe-ledger/scribe/ledger/command"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
@@ -107,7 +109,7 @@ func (a *applier) applyWrite(c *command.Command, now int64, commandBytes int, re
 			return err
 		}
 	}
-	res.Err = a.admitToIndexes(c)
+	res.Err = cmp.Or(a.admitToBooks(w), a.admitToIndexes(c))
 	if res.Err != nil {
 		return nil
 	}
@@ -134,6 +136,12 @@ func (a *applier) applyWrite(c *command.Command, now int64, commandBytes int, re
 	}
 	if res.Err != nil || err != nil {
 		return err
+	}
+
+	if w.Principal == accounts.Principal {
+		if err := a.changeBooks(w); err != nil {
+			return err
+		}
 	}
 
 	// The rows name the seqs of the entries that follow them.
@@ -238,6 +246,7 @@ func (a *applier) sealPoint(index, term uint64) *sealed {
 		indexes:   a.indexes.table,
 		erasure:   a.l.Erasure(),
 		checklist: a.l.checklist.Load(),
+		books:     a.l.Books(),
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/internal/cluster/checklist"
 	"github.com/scribe-ledger/scribe/internal/cluster/condition"
+	"github.com/scribe-ledger/scribe/internal/payments/accounts"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
@@ -44,6 +45,7 @@ type core struct {
 	partition atomic.Pointer[partition]      // segment layout according to the log; set by the applier
 	access    atomic.Pointer[access.Table]   // access key table; set by the applier
 	signing   atomic.Pointer[sign.State]     // signing state; set by the applier
+	books     atomic.Pointer[accounts.Table] // set by the applier
 	checklist atomic.Pointer[checklist.List] // steps after a restore or a recovery; set by the applier
 	indexes   atomic.Pointer[index.Table]    // index table; set by the applier
 	erasure   atomic.Pointer[erasure.State]  // erasure state; set by the applier

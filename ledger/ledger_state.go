@@ -5,6 +5,7 @@ import (
 	"path"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/checklist"
+	"github.com/scribe-ledger/scribe/internal/payments/accounts"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
@@ -77,6 +78,7 @@ type derivedState struct {
 	indexes   *index.Table
 	erasure   *erasure.State
 	checklist *checklist.List
+	books     *accounts.Table
 }
 
 // deriveState builds the in-memory state for a manifest. It takes ownership of one reference to
@@ -162,9 +164,13 @@ func (l *Ledger) deriveState(state *manifest.State, tables []*table) (*derivedSt
 	if err != nil {
 		return fail(&vfs.CorruptError{File: path.Join(l.dir.path, manifestName), Reason: err.Error()})
 	}
+	books, err := accounts.DecodeTable(state.Setting(accounts.Setting))
+	if err != nil {
+		return fail(&vfs.CorruptError{File: path.Join(l.dir.path, manifestName), Reason: err.Error()})
+	}
 
 	return &derivedState{view: v, tree: tree, window: m, access: keys, signing: signing, indexes: indexes, erasure: subjects,
-		checklist: steps}, nil
+		checklist: steps, books: books}, nil
 }
 
 // Checklist returns the steps after a restore or a recovery as of the last applied command, or nil.
@@ -186,6 +192,7 @@ func (l *Ledger) replaceState(a *derivedState) error {
 	l.access.Store(a.access)
 	l.signing.Store(a.signing)
 	l.checklist.Store(a.checklist)
+	l.books.Store(a.books)
 	l.indexes.Store(a.indexes)
 	l.tree.Store(a.tree)
 	l.makeCurrent(a.view)

@@ -8,6 +8,7 @@ import (
 	"runtime"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/checklist"
+	"github.com/scribe-ledger/scribe/internal/payments/accounts"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
@@ -235,6 +236,9 @@ func (s *sealed) stateAfter(before *manifest.State, g manifest.Segment) (*manife
 	}
 	if encoded := s.checklist.Encode(); err == nil && encoded != state.Setting(checklist.Setting) {
 		state, err = state.WithSetting(checklist.Setting, encoded)
+	}
+	if encoded := s.books.Encode(); err == nil && encoded != state.Setting(accounts.Setting) {
+		state, err = state.WithSetting(accounts.Setting, encoded)
 	}
 	return state, err
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/checklist"
+	"github.com/scribe-ledger/scribe/internal/payments/accounts"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
@@ -37,7 +38,8 @@ func (l *Ledger) Manifest() ManifestInfo {
 	v := l.peekView()
 	out := ManifestInfo{Version: v.state.Version, AppliedIndex: v.state.AppliedIndex, TreeSize: v.state.TreeSize,
 		Settings: make(map[string]string, len(v.state.Settings))}
-	hidden := []string{signingSetting, index.Setting, index.SupplementSetting, erasure.Setting, erasure.RetentionSetting, checklist.Setting}
+	hidden := []string{signingSetting, index.Setting, index.SupplementSetting, erasure.Setting, erasure.RetentionSetting, checklist.Setting,
+		accounts.Setting}
 	for _, s := range v.state.Settings {
 		if !slices.Contains(hidden, s.Name) {
 			out.Settings[s.Name] = s.Value

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/checklist"
+	"github.com/scribe-ledger/scribe/internal/payments/accounts"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
@@ -92,6 +93,7 @@ type sealed struct {
 	access      *access.Table
 	signing     *sign.State
 	checklist   *checklist.List
+	books       *accounts.Table
 	indexes     *index.Table
 	erasure     *erasure.State
 

@@ -31,7 +31,7 @@ const (
 	KindTree Kind = 10
 	// KindReconciled is a write with claims.
 	KindReconciled Kind = 11
-	// KindExtended is a write with checks, a retention or the batch mark, and optionally claims.
+	// KindExtended is a write with checks, a retention, the batch mark or a book revision, and optionally claims.
 	KindExtended Kind = 12
 	// KindIndexed wraps a write of any kind with its index rows. A decoded Command has the kind of
 	// the wrapped write.

@@ -156,6 +156,9 @@ func describeWrite(w *Write) string {
 	if w.CountsRejections {
 		text += fmt.Sprintf(", after %d rejections", w.Rejections)
 	}
+	if w.BookRevision != 0 {
+		text += fmt.Sprintf(", under the books of revision %d", w.BookRevision)
+	}
 	if w.Retention > 0 {
 		text += fmt.Sprintf(", retained for %v", w.Retention)
 	}

@@ -84,7 +84,7 @@ func (w *Write) validate() (size int, err error) {
 		}
 	}
 	if w.IsExtended() {
-		size += 1 + 3*binary.MaxVarintLen64
+		size += 1 + 4*binary.MaxVarintLen64
 	}
 	for i := range w.Checks {
 		size += w.Checks[i].maxBytes()

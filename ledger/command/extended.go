@@ -19,6 +19,7 @@ const (
 	flagChecks
 	flagRejections
 	flagRerun
+	flagBooks
 )
 
 // IsExtended reports whether the write must be encoded as KindExtended.
@@ -49,6 +50,9 @@ func (w *Write) flags() (flags byte) {
 	if w.IsRerun && flags&flagRejections != 0 {
 		flags |= flagRerun
 	}
+	if w.BookRevision != 0 {
+		flags |= flagBooks
+	}
 	return flags
 }
 
@@ -67,6 +71,9 @@ func (w *Write) appendExtension(b []byte, keysUnusedBelow uint64) []byte {
 	}
 	if flags&flagRejections != 0 {
 		b = binary.AppendUvarint(b, w.Rejections)
+	}
+	if flags&flagBooks != 0 {
+		b = binary.AppendUvarint(b, w.BookRevision)
 	}
 	return b
 }
@@ -91,6 +98,9 @@ func decodeExtended(d *wire.Decoder, w *Write) (keysUnusedBelow uint64) {
 	w.CountsRejections = flags&flagRejections != 0
 	if w.CountsRejections {
 		w.Rejections = d.Uvarint()
+	}
+	if flags&flagBooks != 0 {
+		w.BookRevision = d.Uvarint()
 	}
 	decodeWrite(d, w)
 	if flags != w.flags() || !w.IsExtended() {

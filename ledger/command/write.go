@@ -61,6 +61,9 @@ type Write struct {
 	// stale.
 	Follows bool
 	Guard   Guard // the node sets it
+	// BookRevision is the revision of the books against which the node has checked the write. The write is
+	// stale if the ledger has another.
+	BookRevision uint64
 
 	// The remaining fields instruct the node that receives the write, and are not encoded.
 

@@ -10,6 +10,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
 	"github.com/scribe-ledger/scribe/internal/cluster/discovery"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/payments/accounts"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/signer"
@@ -188,6 +189,9 @@ func (c *checker) checkOpaque(file string) {
 	}
 	if _, err := erasure.DecodeRetention(c.state.Setting(erasure.RetentionSetting)); err != nil {
 		c.addCorruption(KindManifest, file, 0, "the state of expiry", remedyManifest, "%v", err)
+	}
+	if _, err := accounts.DecodeTable(c.state.Setting(accounts.Setting)); err != nil {
+		c.addCorruption(KindManifest, file, 0, "the account rules", remedyManifest, "%v", err)
 	}
 	if c.state.TreeSize == 0 {
 		return

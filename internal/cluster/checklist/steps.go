@@ -27,6 +27,7 @@ type Facts struct {
 	// LacksArchive and LacksKeyStore indicate that another cluster owns that store.
 	LacksArchive, LacksKeyStore bool
 	HasSubjects                 bool
+	HasBooks                    bool // the ledger has ever had one
 	HasBackup                   bool // a backup was completed after the event
 	WithholdsValues             bool // see List.WithholdsValues
 	// HasTrustedKey indicates that clients need no new verifier key, because the ledger has kept its
@@ -81,6 +82,14 @@ func Steps() []Step {
 		Mark:     ErasuresDone,
 		MarkWhen: "Once you have replayed the list, acknowledge that",
 		applies:  func(f Facts) bool { return f.HasSubjects || f.WithholdsValues },
+	}, {
+		Name:     "accounts",
+		Problem:  "the latest changes of the account rules may be missing",
+		Do:       "Before clients connect, compare the rules with the newest that you have declared, and set those again",
+		Command:  "scribe accounts show",
+		Mark:     "accounts",
+		MarkWhen: "Once the rules are right, acknowledge that",
+		applies:  func(f Facts) bool { return f.HasBooks },
 	}, {
 		Name:    BackupStep,
 		Problem: "this cluster has no backup, and the original's backup location rejects it",

@@ -105,7 +105,11 @@ func (l Levels) Upgrade(members raft.Membership) nodeapi.Upgrade {
 		u.State = nodeapi.UpgradeRolling
 	}
 	for level := max(members.Level, identity.Floor) + 1; level <= min(u.Target, identity.Level+1); level++ {
-		u.Features = append(u.Features, nodeapi.Feature{Level: level, Name: "what a newer version adds", WaitsFor: below(level)})
+		name := "what a newer version adds"
+		if level == identity.Level {
+			name = "account rules and holds"
+		}
+		u.Features = append(u.Features, nodeapi.Feature{Level: level, Name: name, WaitsFor: below(level)})
 	}
 	return u
 }

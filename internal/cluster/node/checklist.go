@@ -184,6 +184,7 @@ func (n *Node) checklistFacts(event checklist.Event) checklist.Facts {
 		LacksArchive:    lacks(ownership.Archive),
 		LacksKeyStore:   lacks(ownership.Keys),
 		HasSubjects:     n.ledger.Erasure().Revision > 0,
+		HasBooks:        n.ledger.Books() != nil,
 		WithholdsValues: n.WithholdsValues(),
 		HasBackup:       !lastBackup.IsZero(),
 		HasTrustedKey:   hasTrustedKey(n.ledger.Signing(), event.Cluster),

@@ -103,6 +103,7 @@ type Node struct {
 	auth              *authState
 	keyChanger        *keyChanger
 	indexChanger      *indexChanger
+	bookChanger       *bookChanger
 	peers             *peerTracker
 	keyHolders        *keyHolders
 	leaderStatus      *leaderStatusExchange

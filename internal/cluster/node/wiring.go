@@ -112,6 +112,9 @@ func (n *Node) createComponents() {
 	n.indexChanger = &indexChanger{
 		opts: &n.opts, ledger: n.ledger, submitter: n.submitter, reads: n.reads, keys: n.keyChanger,
 	}
+	n.bookChanger = &bookChanger{
+		opts: &n.opts, ledger: n.ledger, submitter: n.submitter, reads: n.reads, keys: n.keyChanger, requireLevel: n.RequireLevel,
+	}
 	n.opts.MembershipPolicy.KeyStore = n.keyStore.Holding
 
 	// The view of the cluster.

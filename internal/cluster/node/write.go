@@ -26,7 +26,8 @@ import (
 //     A *ledger.FinalError can wrap the first three.
 //   - *vfs.CorruptError or *ledger.ColdError if a precondition or the comparison of a retry needs a
 //     segment that is corrupt or cannot be read from the object store. This call appended nothing.
-//   - command.ErrTooManyRows, *ledger.SubjectError or *ledger.ErasedError. Nothing was appended.
+//   - command.ErrTooManyRows, *ledger.SubjectError, *ledger.ErasedError or *accounts.Violation.
+//     Nothing was appended.
 //   - nodeapi.ErrNoErasure, ledger.ErrRootInUse or an error of package subject, if an op has a
 //     subject. Nothing was appended.
 //   - *nodeapi.Unavailable, whose Reason indicates whether the write may still be applied. For a
@@ -63,8 +64,8 @@ func (n *Node) Write(ctx context.Context, cmd *ledger.Command) (ledger.Receipt, 
 // If the commands have too many index rows together, none is proposed, and every result is
 // command.ErrTooManyRows. Only its RowMeter can reject a single op in that way.
 //
-// If a command with several ops, other than a batch, has a *ledger.SubjectError, all later commands
-// have it too, so that the caller can split that command and keep the order.
+// If a command with several ops, other than a batch, has a *ledger.SubjectError or an
+// *accounts.Violation, all later commands have it too, so that the caller can split that command and keep the order.
 func (n *Node) WriteAll(ctx context.Context, cmds []*ledger.Command) []ledger.Result {
 	if len(cmds) == 0 {
 		return nil
@@ -190,7 +191,7 @@ func (s *submitter) propose(ctx context.Context, a *writeAttempt, cmds []*ledger
 	defer timeline.Begin(ctx, timeline.Prepare).End()
 	plan := &a.plan
 
-	// 1. Read the ledger's size, its erasure revision and its tenants.
+	// 1. Read the ledger's size, its erasure revision, its tenants and its books.
 	plan.Read(s.planner, len(cmds))
 	plan.LookUpAhead(ctx, cmds)
 	for i := 0; i < len(cmds) && plan.CanAdd(cmds[i]); i++ {
@@ -213,6 +214,7 @@ func (s *submitter) propose(ctx context.Context, a *writeAttempt, cmds []*ledger
 	if err := plan.Encrypt(ctx); err != nil {
 		return err
 	}
+	plan.Govern()
 
 	// 5. Encode each write with its precondition lookups and its index rows.
 	if err := s.encodeChain(ctx, a); err != nil {

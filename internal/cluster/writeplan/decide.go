@@ -33,6 +33,7 @@ func (p *Plan) CanAdd(cmd *ledger.Command) bool {
 // conditions must see the earlier commands, which it then does not add.
 func (p *Plan) Decide(cmd *ledger.Command, f Facts) {
 	w := rejectIfClosed(p.decideWrite(cmd, f), p.access)
+	w = withDemands(w, f)
 	isRejected := w.IsRejected()
 	if isRejected && p.dependsOnPlannedWrites(cmd) {
 		// A failed condition takes precedence over the rejection (see ConfirmRejections).

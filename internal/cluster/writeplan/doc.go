@@ -1,5 +1,5 @@
-// Package writeplan applies the rules of subjects to a client's writes, before they are encoded and
-// proposed.
+// Package writeplan applies the rules of subjects and of books to a client's writes, before they are
+// encoded and proposed. books.go has all that concerns books.
 //
 // To find out whether a put is encrypted, and for which subject of which tenant, read two files:
 // httpapi/subject_write.go turns a request into the fields of a command, and subject.go in this
@@ -15,7 +15,7 @@
 //  3. [Plan.Decide] chooses, without I/O, to treat the write as a retry, to reject it, or to write
 //     it under certain subjects.
 //  4. [Plan.Encrypt] fetches or creates the subjects' keys, and replaces their values with
-//     ciphertext.
+//     ciphertext. [Plan.Govern] then adds what the books demand.
 //
 // Stage 2 looks up the idempotency key first if the other lookups could change a retry's outcome.
 // That is the case if the write depends on its keys' subjects, or names a subject in a ledger that

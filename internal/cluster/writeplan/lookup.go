@@ -47,10 +47,13 @@ func (p *Plan) LookUp(ctx context.Context, cmd *ledger.Command, isCurrent bool) 
 			return f, err
 		}
 	}
-	if p.hasNoSubjects() {
-		return Facts{}, nil
+
+	rules, err := p.checkRules(cmd)
+	if err != nil {
+		return Facts{}, LookupError(ctx, err)
 	}
-	if p.mustDetectRetry(cmd) {
+	// The first attempt may precede the rules. Its retry must get its receipt, and not a violation.
+	if rules.violation != nil || p.mustDetectRetry(cmd) {
 		isIdempotencyKeyUsed := p.isUsed(cmd.IdempotencyKey)
 		isClaimUsed := slices.ContainsFunc(cmd.Claims, func(c *command.Claim) bool {
 			return p.isUsed(c.Key)
@@ -59,7 +62,11 @@ func (p *Plan) LookUp(ctx context.Context, cmd *ledger.Command, isCurrent bool) 
 			return Facts{isIdempotencyKeyUsed: isIdempotencyKeyUsed, isClaimUsed: isClaimUsed}, nil
 		}
 	}
-	err := p.checkErasures(ctx, cmd)
+	if rules.violation != nil || p.hasNoSubjects() {
+		return rules, nil
+	}
+
+	err = p.checkErasures(ctx, cmd)
 	if isRejection(err) {
 		return Facts{erased: err}, nil
 	}
@@ -70,7 +77,7 @@ func (p *Plan) LookUp(ctx context.Context, cmd *ledger.Command, isCurrent bool) 
 	if err != nil {
 		return Facts{}, LookupError(ctx, err)
 	}
-	return Facts{sources: sources}, nil
+	return Facts{sources: sources, demands: rules.demands}, nil
 }
 
 // mustDetectRetry reports whether a retry of cmd could be planned differently from its first

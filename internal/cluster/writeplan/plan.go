@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/scribe-ledger/scribe/internal/payments/accounts"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -26,6 +27,7 @@ type Plan struct {
 	*Planner
 	revision, size uint64 // of the erasures, and of the ledger
 	access         *access.Table
+	books          *accounts.Table
 
 	chainLength  int
 	guard        command.Guard                           // for the whole chain
@@ -42,9 +44,11 @@ type Write struct {
 	Cmd      *ledger.Command // to propose, unless Err is set
 	Err      error           // ErrRetry, or why the write is rejected
 	Inherits bool            // a put of Cmd has inherited its subject
+
+	demands []accounts.Demand // for Govern
 }
 
-// IsRejected reports whether the write has failed a rule of subjects.
+// IsRejected reports whether the write has failed a rule of subjects or of a book.
 func (w Write) IsRejected() bool { return isRejection(w.Err) }
 
 func isRejection(err error) bool {
@@ -53,7 +57,8 @@ func isRejection(err error) bool {
 	}
 	return errors.As(err, new(*ledger.SubjectError)) ||
 		errors.As(err, new(*ledger.ErasedError)) ||
-		errors.As(err, new(*ledger.AddError))
+		errors.As(err, new(*ledger.AddError)) ||
+		errors.As(err, new(*accounts.Violation))
 }
 
 // Read starts a plan for a chain of the given length. It reuses the memory of p.
@@ -63,6 +68,7 @@ func (p *Plan) Read(planner *Planner, chainLength int) {
 	p.size = p.Ledger.NextSeq()
 	p.revision = p.Ledger.Erasure().Revision
 	p.access = p.Ledger.Access()
+	p.books = p.Ledger.Books()
 	if p.revision > 0 {
 		// With any other revision, the size must include the statuses of that revision.
 		p.size = p.Ledger.NextSeq()
@@ -85,7 +91,7 @@ func (p *Plan) ConfirmRejections(ctx context.Context, isCurrent bool) error {
 			// A rejected write never enters the log, so no guard would detect outdated facts.
 			return ledger.ErrStaleLookups
 		}
-		if _, err := p.Ledger.EvaluateWrite(ctx, w.Cmd); err != nil {
+		if _, err := p.Ledger.EvaluateWrite(ctx, w.Cmd); err != nil && !w.outranks(err) {
 			p.Writes[i].Err = LookupError(ctx, err)
 		}
 	}

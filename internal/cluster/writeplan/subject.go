@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/scribe-ledger/scribe/internal/payments/accounts"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
@@ -51,6 +52,11 @@ type Facts struct {
 	erased error
 	// sources has an element for each put that can inherit and whose previous put is encrypted.
 	sources []subjectSource
+
+	// violation is the rule of a book that the command breaks. Otherwise demands has the conditions under
+	// which it keeps the rules.
+	violation *accounts.Violation
+	demands   []accounts.Demand
 }
 
 // A subjectSource is the subject of the put that precedes the put at index.
@@ -122,6 +128,8 @@ func (p *Plan) decideWrite(cmd *ledger.Command, f Facts) Write {
 	case f.mayBeForgotten:
 		// Applying the command could not detect that its first attempt was applied.
 		return Write{Cmd: cmd, Err: nodeapi.ErrForgotten}
+	case f.violation != nil:
+		return Write{Cmd: cmd, Err: f.violation}
 	case f.erased != nil:
 		// The write could bring back data that was erased.
 		return Write{Cmd: cmd, Err: f.erased}

@@ -23,10 +23,13 @@ const (
 	maxUnitBytes     = 64
 )
 
+// ErrTooLarge is the error of a document above MaxDocumentBytes.
+var ErrTooLarge error = Violate(RuleDocument, "", "the document is too large; the limit is %d bytes", MaxDocumentBytes)
+
 // Parse decodes and validates a document of rules. It returns a *Violation for any other text.
 func Parse(text []byte) (*Book, error) {
 	if len(text) > MaxDocumentBytes {
-		return nil, Violate(RuleDocument, "", "the document has %d bytes, but the limit is %d", len(text), MaxDocumentBytes)
+		return nil, ErrTooLarge
 	}
 
 	// A misspelled or repeated field would silently leave an account without its bound.

@@ -2,6 +2,7 @@ package accounts
 
 import (
 	"errors"
+	"fmt"
 	"reflect"
 	"strings"
 	"testing"
@@ -102,13 +103,13 @@ func TestChangeKeepsAccountsAndUnits(t *testing.T) {
 
 func TestBooksDoNotOverlap(t *testing.T) {
 	first := mustParse(t, wallets)
-	table, _ := NewTable([]*Book{first})
+	table, _ := new(Table).With(first)
 	for text, rule := range map[string]Rule{
 		`{"records":"transfers2/","accounts":[{"prefix":"wallets2/","unit":"P"}]}`: "",
-		`{"records":"transfers/","accounts":[{"prefix":"wallets/","unit":"P"}]}`:   "", // replaces the first
-		`{"records":"transfers/x/","accounts":[{"prefix":"p/","unit":"P"}]}`:       RuleOverlap,
-		`{"records":"t2/","accounts":[{"prefix":"wallet","unit":"P"}]}`:            RuleOverlap,
-		`{"records":"wallets/t/","accounts":[{"prefix":"p/","unit":"P"}]}`:         RuleOverlap,
+		wallets: "", // replaces the first
+		`{"records":"transfers/x/","accounts":[{"prefix":"p/","unit":"P"}]}`: RuleOverlap,
+		`{"records":"t2/","accounts":[{"prefix":"wallet","unit":"P"}]}`:      RuleOverlap,
+		`{"records":"wallets/t/","accounts":[{"prefix":"p/","unit":"P"}]}`:   RuleOverlap,
 	} {
 		_, err := table.With(mustParse(t, text))
 		wantViolation(t, text, err, rule, `"transfers/"`)
@@ -121,6 +122,42 @@ func TestBooksDoNotOverlap(t *testing.T) {
 	}
 	if table.Without("transfers/").Find("wallets/ann") != nil {
 		t.Error("a dropped book still has its accounts")
+	}
+}
+
+func TestTableSurvivesItsManifest(t *testing.T) {
+	table, err := (*Table)(nil).After("transfers/+rules", []byte(wallets))
+	if err != nil {
+		t.Fatal(err)
+	}
+	dropped, _ := table.After("transfers/+rules", nil)
+
+	for revision, want := range []*Table{nil, table, dropped} {
+		got, err := DecodeTable(want.Encode())
+		if err != nil || got.Revision() != uint64(revision) || !reflect.DeepEqual(got.Find("wallets/ann"), want.Find("wallets/ann")) {
+			t.Errorf("revision %d is decoded as %+v, %v", revision, got, err)
+		}
+	}
+}
+
+func TestTableFitsInAManifest(t *testing.T) {
+	var table *Table
+	for i := 0; ; i++ {
+		lines := make([]string, 100)
+		for j := range lines {
+			lines[j] = fmt.Sprintf(`{"prefix":"%d/%0500d","unit":"P"}`, i, j)
+		}
+
+		next, err := table.With(mustParse(t, fmt.Sprintf(`{"records":"t%d/","accounts":[%s]}`, i, strings.Join(lines, ","))))
+		if err != nil {
+			wantViolation(t, "one book too many", err, RuleDocument, "all books together")
+			break
+		}
+		table = next
+	}
+
+	if size := len(table.Encode()); size > maxTableBytes || size < maxTableBytes-MaxDocumentBytes {
+		t.Errorf("the largest table has %d bytes", size)
 	}
 }
 

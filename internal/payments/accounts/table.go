@@ -2,15 +2,25 @@ package accounts
 
 import (
 	"cmp"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
+	"fmt"
 	"slices"
 	"strings"
 )
 
-// MaxBooks limits the books of a ledger, all of which are in every manifest.
-const MaxBooks = 1024
+const (
+	// Level is the feature level that added books.
+	Level = 11
+	// Setting is the name of the manifest's setting that stores a Table.
+	Setting = "accounts"
+	// maxTableBytes is the manifest's limit for a setting.
+	maxTableBytes = 1 << 20
+)
 
-// A Table is the books of a ledger. The nil table has none.
+// A Table is the books of a ledger. The nil table is that of a ledger that has never had one.
 type Table struct {
+	revision uint64
 	books    []*Book     // by their records prefix
 	prefixes []governing // of all records and accounts, in key order; none covers another
 }
@@ -21,13 +31,9 @@ type governing struct {
 	book   *Book
 }
 
-// NewTable returns the table of books. It returns a *Violation if two of them overlap.
-func NewTable(books []*Book) (*Table, error) {
-	if len(books) > MaxBooks {
-		return nil, Violate(RuleDocument, "", "a ledger can have at most %d books", MaxBooks)
-	}
-
-	t := &Table{books: slices.Clone(books)}
+// newTable returns a *Violation if two of the books overlap. It keeps and sorts the slice.
+func newTable(revision uint64, books []*Book) (*Table, error) {
+	t := &Table{revision: revision, books: books}
 	slices.SortFunc(t.books, func(a, b *Book) int { return cmp.Compare(a.Records, b.Records) })
 	for _, b := range t.books {
 		for _, prefix := range append(b.Prefixes(), b.Records) {
@@ -47,12 +53,28 @@ func NewTable(books []*Book) (*Table, error) {
 	return t, nil
 }
 
+// Revision returns the number of times that a book was declared, changed or dropped.
+func (t *Table) Revision() uint64 {
+	if t == nil {
+		return 0
+	}
+	return t.revision
+}
+
 // Books returns the books in the order of their records prefixes. The caller must not modify the slice.
 func (t *Table) Books() []*Book {
 	if t == nil {
 		return nil
 	}
 	return t.books
+}
+
+// Book returns the book with exactly that records prefix, or nil.
+func (t *Table) Book(records string) *Book {
+	if b := t.Find(records); b != nil && b.Records == records {
+		return b
+	}
+	return nil
 }
 
 // Find returns the book that has key among its records or accounts, or nil.
@@ -73,17 +95,89 @@ func (t *Table) Find(key string) *Book {
 	return nil
 }
 
-// With returns a table in which b replaces the book with its records prefix, if there is one.
+// With returns the next revision, in which b is added or replaces its earlier version. It returns a
+// *Violation if b overlaps another book, or is no valid successor of that version.
 func (t *Table) With(b *Book) (*Table, error) {
-	return NewTable(append(t.without(b.Records), b))
+	if earlier := t.Book(b.Records); earlier != nil {
+		if err := earlier.CheckChange(b); err != nil {
+			return nil, err
+		}
+	}
+
+	next, err := newTable(t.Revision()+1, append(t.without(b.Records), b))
+	if err != nil {
+		return nil, err
+	}
+	if len(next.Encode()) > maxTableBytes {
+		return nil, Violate(RuleDocument, b.Records, "the rules of all books together can have at most %d bytes", maxTableBytes)
+	}
+	return next, nil
 }
 
-// Without returns a table that lacks the book with a records prefix.
+// Without returns the next revision, which lacks the book with a records prefix.
 func (t *Table) Without(records string) *Table {
-	rest, _ := NewTable(t.without(records)) // Fewer books cannot overlap.
-	return rest
+	next, _ := newTable(t.Revision()+1, t.without(records)) // Fewer books cannot overlap.
+	return next
 }
 
 func (t *Table) without(records string) []*Book {
 	return slices.DeleteFunc(slices.Clone(t.Books()), func(b *Book) bool { return b.Records == records })
+}
+
+// After returns the table that follows an entry with the principal Principal. value is nil for a delete.
+func (t *Table) After(key string, value []byte) (*Table, error) {
+	records, _ := strings.CutSuffix(key, RulesSuffix)
+	if value == nil {
+		return t.Without(records), nil
+	}
+
+	b, err := Parse(value)
+	if err != nil {
+		return nil, err
+	}
+	if key != b.RulesKey() {
+		return nil, Violate(RuleDocument, key, "these rules belong under the key %q", b.RulesKey())
+	}
+	return t.With(b)
+}
+
+// storedTable is the form of a Table in a manifest.
+type storedTable struct {
+	Revision uint64           `json:"revision"`
+	Books    []jsontext.Value `json:"books"`
+}
+
+// Encode returns the value of Setting, which is empty for the nil table.
+func (t *Table) Encode() string {
+	if t == nil {
+		return ""
+	}
+
+	stored := storedTable{Revision: t.revision}
+	for _, b := range t.books {
+		stored.Books = append(stored.Books, b.Encode())
+	}
+	text, _ := json.Marshal(stored) // The books are valid JSON.
+	return string(text)
+}
+
+// DecodeTable reverses Table.Encode.
+func DecodeTable(setting string) (*Table, error) {
+	if setting == "" {
+		return nil, nil
+	}
+
+	var stored storedTable
+	if err := json.Unmarshal([]byte(setting), &stored, json.RejectUnknownMembers(true)); err != nil {
+		return nil, fmt.Errorf("setting %s: %w", Setting, err)
+	}
+
+	books := make([]*Book, len(stored.Books))
+	for i, text := range stored.Books {
+		var err error
+		if books[i], err = Parse(text); err != nil {
+			return nil, fmt.Errorf("setting %s: %w", Setting, err)
+		}
+	}
+	return newTable(stored.Revision, books)
 }

@@ -2,7 +2,6 @@ package accounts
 
 import (
 	"bytes"
-	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/payments/integer"
 	"github.com/scribe-ledger/scribe/internal/payments/transfer"
@@ -49,7 +48,7 @@ const (
 func (d Demand) Violation(key string) *Violation {
 	v := Violate(RuleRecordOnce, key, "this key has been written before, and a record is never replaced; choose a new id")
 	if d.Kind == ZeroBalance {
-		v = Violate(RuleTransfersOnly, key, "an account can be deleted only while its balance is 0")
+		v = Violate(RuleTransfersOnly, key, "an account can be deleted only while its balance is 0, and an add has written it")
 	}
 	v.OpIndex = d.OpIndex
 	return v
@@ -97,7 +96,7 @@ func (c *writeCheck) findOp(key string, first int) int {
 func (c *writeCheck) checkOp(b *Book, i int) (*Violation, error) {
 	op := &c.Ops[i]
 	switch {
-	case b == nil && c.IsBatch && IsHoldRecord(op.ContentType, op.Value):
+	case b == nil && c.IsBatch && ParseHoldRecord(op.ContentType, op.Value) != nil:
 		// Nothing would keep other writes from the held money. Imports, which are not batches, can copy such records.
 		return Violate(RuleBookRequired, op.Key, "a hold needs a book that has this key; declare one with scribe accounts set"), nil
 	case b == nil:
@@ -113,18 +112,23 @@ func (c *writeCheck) checkOp(b *Book, i int) (*Violation, error) {
 	return Violate(RuleTransfersOnly, op.Key, "this account changes only through a transfer whose record is under %q", b.Records), nil
 }
 
-// IsHoldRecord reports whether a value is the record of a hold. It parses hardly any other record.
-func IsHoldRecord(contentType string, value []byte) bool {
+// ParseHoldRecord returns the record of a step of a hold, or nil for any other value. It parses hardly any
+// other record.
+func ParseHoldRecord(contentType string, value []byte) *transfer.Record {
 	if contentType != integer.TransferContentType {
-		return false
+		return nil
 	}
+	// The escape of each letter in that name has the same start.
 	mayHaveField := bytes.Contains(value, []byte(`"hold"`)) || bytes.Contains(value, []byte(`\u006`))
 	if !mayHaveField {
-		return false // Each letter of that name has an escape with this start.
+		return nil
 	}
 
 	r, err := transfer.Parse(value)
-	return err == nil && r.Hold != nil
+	if err != nil || r.Hold == nil {
+		return nil
+	}
+	return r
 }
 
 // checkTransfer checks the record in op i, and consumes its data and its adds.
@@ -212,32 +216,6 @@ func (c *writeCheck) consumeAdds(key string, r *transfer.Record) *Violation {
 				"but its add %d, to %q, is missing or differs", n+1, want.Key)
 		}
 		c.next++
-	}
-	return nil
-}
-
-// CheckExisting returns the rule that a live key breaks by being there when it comes under b, or nil.
-// It cannot see whether a hold's two records are both there; the caller checks that.
-func (b *Book) CheckExisting(op *Op) *Violation {
-	if b.IsRecordKey(op.Key) {
-		_, isClosingKey := ReservationKey(op.Key)
-		switch {
-		case op.Key == b.RulesKey():
-			return Violate(RuleOpeningState, op.Key, "the book's rules need this key; delete its value")
-		case isClosingKey && !IsHoldRecord(op.ContentType, op.Value):
-			return Violate(RuleOpeningState, op.Key, "keys that end in %s are for holds; move this value", transfer.CloseSuffix)
-		}
-		return nil
-	}
-
-	balance, err := integer.ParseValue(op.Value)
-	switch {
-	case err != nil || op.HasSubject:
-		return Violate(RuleOpeningState, op.Key, "an account must hold an integer without a subject; move or delete this value")
-	case b.Account(op.Key).Unit == "":
-		return Violate(RuleOpeningState, op.Key, "no line gives this key a unit; add a line, or move or delete the key")
-	case strings.HasSuffix(op.Key, transfer.HeldSuffix) && balance != (integer.Int{}):
-		return Violate(RuleOpeningState, op.Key, "keys that end in %s are for holds, and must start at 0; move this balance", transfer.HeldSuffix)
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package accounts
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -60,7 +61,7 @@ func pay(adds ...transfer.Add) []Op { return batch("transfers/1", applied(adds..
 
 // checkBatch checks ops in a ledger in which the child has reserved 50 under transfers/open.
 func checkBatch(t testing.TB, ops []Op) ([]Demand, error) {
-	table, _ := NewTable([]*Book{mustParse(t, wallets)})
+	table, _ := new(Table).With(mustParse(t, wallets))
 	reservation := step(transfer.Reserve, transfer.ReservationAdds(debit(child, "50"))...)
 	stored := map[string]*transfer.Record{
 		"transfers/open":     &reservation,
@@ -163,33 +164,37 @@ func TestWriteIsConditionalOnItsKeys(t *testing.T) {
 }
 
 func TestOpeningState(t *testing.T) {
-	b := mustParse(t, wallets)
+	value := func(key, text string) Op { return Op{Key: key, Value: []byte(text)} }
+	reservation := batch("transfers/1", step(transfer.Reserve, transfer.ReservationAdds(debit(ann, "5"))...))[0]
 	closing := batch("transfers/1+close", step(transfer.Void, debit(ann+"+held", "5"), credit(ann, "5")))[0]
+
 	for name, tc := range map[string]struct {
-		op   Op
+		keys []Op
 		rule Rule
 	}{
-		"a balance below its minimum": {op: Op{Key: ann, Value: []byte("-5\n")}},
-		"a document":                  {Op{Key: ann, Value: []byte("{}")}, RuleOpeningState},
-		"an encrypted balance":        {Op{Key: ann, Value: []byte("5"), HasSubject: true}, RuleOpeningState},
-		"no unit":                     {Op{Key: "wallets/ann", Value: []byte("5")}, RuleOpeningState},
-		"a held amount":               {Op{Key: ann + "+held", Value: []byte("5")}, RuleOpeningState},
-		"one of a dropped book":       {op: Op{Key: ann + "+held", Value: []byte("0")}},
-		"a foreign record":            {op: Op{Key: "transfers/1"}},
-		"foreign rules":               {Op{Key: "transfers/+rules"}, RuleOpeningState},
-		"a foreign closing":           {Op{Key: "transfers/1+close"}, RuleOpeningState},
-		"a closing of a dropped book": {op: closing},
+		"a balance below its minimum": {keys: []Op{value(ann, "-5\n")}},
+		"a document":                  {[]Op{value(ann, "{}")}, RuleOpeningState},
+		"an encrypted balance":        {[]Op{{Key: ann, Value: []byte("5"), HasSubject: true}}, RuleOpeningState},
+		"no unit":                     {[]Op{value("wallets/ann", "5")}, RuleOpeningState},
+		"a held amount":               {[]Op{value(ann+"+held", "5")}, RuleOpeningState},
+		"a foreign record":            {keys: []Op{value("transfers/1", "")}},
+		"foreign rules":               {[]Op{value("transfers/+rules", "")}, RuleOpeningState},
+		"a stray closing":             {[]Op{closing}, RuleOpeningState},
+		"an open hold":                {[]Op{reservation}, RuleOpeningState},
+		"a hold of a dropped book":    {keys: []Op{reservation, closing, value(ann+"+held", "0")}},
 	} {
-		var err error
-		if v := b.CheckExisting(&tc.op); v != nil {
-			err = v
+		s := Survey{Book: mustParse(t, wallets)}
+		var errs []error
+		for i := range tc.keys {
+			errs = append(errs, s.Visit(&tc.keys[i]))
 		}
-		wantViolation(t, name, err, tc.rule, tc.op.Key)
+		_, err := s.Finish()
+		wantViolation(t, name, errors.Join(append(errs, err)...), tc.rule, tc.keys[0].Key)
 	}
 }
 
 func BenchmarkCheckPayment(b *testing.B) {
-	table, _ := NewTable([]*Book{mustParse(b, wallets)})
+	table, _ := new(Table).With(mustParse(b, wallets))
 	w := Write{Ops: pay(debit(ann, "5"), credit(bob, "5")), IsBatch: true}
 	for b.Loop() {
 		if _, err := table.CheckWrite(w); err != nil {

@@ -84,3 +84,17 @@ func (t *Table) TenantOf(key []byte) string {
 	}
 	return ""
 }
+
+// FindOtherTenant reports whether some keys under prefix have another tenant than key, or none although key
+// has one. It returns one of the tenants that differ.
+func (t *Table) FindOtherTenant(prefix, key string) (tenant string, isFound bool) {
+	if !t.HasTenants() {
+		return "", false
+	}
+
+	own := t.TenantOf([]byte(key))
+	if other, ok := t.tenants.findOverlap(prefix, own); ok {
+		return other.key.Tenant, true
+	}
+	return own, t.TenantOf([]byte(prefix)) != own
+}

@@ -32,6 +32,7 @@ func NewBackend(n *node.Node) *httpapi.Backend {
 			Writes:   n,
 			Keys:     n,
 			Indexes:  n,
+			Books:    n,
 			Signer:   n,
 			Cluster:  n,
 			Storage:  n,

@@ -10,6 +10,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/quota"
 	"github.com/scribe-ledger/scribe/internal/cluster/clock"
 	"github.com/scribe-ledger/scribe/internal/cluster/condition"
+	"github.com/scribe-ledger/scribe/internal/payments/accounts"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -179,6 +180,9 @@ func (a *Archive) Scan(opts ledger.ScanOptions) (ledger.Iterator, error) {
 func (a *Archive) Entries(o ledger.EntriesOptions) (ledger.Iterator, error) {
 	return openIterator(a, func(e *publication) (ledger.Iterator, error) { return e.ledger.Entries(o) })
 }
+
+// Books returns the published books.
+func (a *Archive) Books() *accounts.Table { return a.current.Load().ledger.Books() }
 
 // Indexes returns the published indexes.
 func (a *Archive) Indexes() *index.Table { return a.current.Load().ledger.Indexes() }

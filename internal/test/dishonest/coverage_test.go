@@ -30,17 +30,17 @@ var unverifiedMethods = map[string]string{
 	"sends no request, or only changes what the client trusts": `AcceptLoss AcceptSignedAnswers AcceptUnsigned AddKeyChain
 		AddVerifierFiles Close CloseIdleConnections KeepAnswers LoadState Pin PinKeyName PinNote RequireSignedTime
 		SaveState SetPin SetPolicy SetStateFile SetVerifiers Verifiers`,
-	"returns the server's claim, as its documentation says": `AwaitIndex CheckKeyName ConsistencyProof CountPlaintext
+	"returns the server's claim, as its documentation says": `AccountRules AwaitIndex CheckKeyName ConsistencyProof CountPlaintext
 		DescribeSubject Document FetchBundle FetchKeyChanges FetchProof FetchVerifiers FindErasedPuts FindErasedSubjects
 		FindNamesakes FindWriterPrefixes Health HeldSubjects Indexes Keys ListKeys Members Outcome Ping PlaintextVersions
 		Retentions SearchPlaintext Status Subjects Tenant Tenants TierStatus Uncovered`,
 	"is proven, but only Go has it, and package e2e/forward tests it against a false claim": `ReservedPrefix`,
 	"is an operator's request, whose response has no proof": `AddIndex AddKey BackUpKeyStore CloseTenant
 		CloseTenantWithProgress Compact ConfirmBackup ConfirmUpgrade CreateTenant CreateTenantIfAbsent
-		CreateTenantWithOptions Demote DropIndex Expire Failback Failover ForceLeave Hold HoldTenant InspectStores Join
+		CreateTenantWithOptions Demote DropAccountRules DropIndex Expire Failback Failover ForceLeave Hold HoldTenant InspectStores Join
 		Leave LeaveAcceptingSplitBrain MarkChecklist Promote PublishAudit RebuildIndex Reconcile RecordKeyLoss Release
 		ReleaseTenant ReplayRetention ReplayRoot ReplaySubject RestoreKeyStore ResumeExpiry RevokeKey RotateKey
-		RotateMasterKey RotateSigningKey Scrub Seal SetRetention ShortenRetention Snapshot SnapshotFor Tail TakeStores
+		RotateMasterKey RotateSigningKey Scrub Seal SetAccountRules SetRetention ShortenRetention Snapshot SnapshotFor Tail TakeStores
 		Tier TransferLeadership`,
 }
 

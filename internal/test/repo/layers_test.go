@@ -125,7 +125,7 @@ var layers = []map[string]string{
 		"internal/server/request":      "access command erasure integer jsonfilter listwire opfield tlog",
 		"internal/storage/keybackup":   "archive erasure manifest objstore subject vfs",
 		"internal/storage/objopen":     "config folder objstore reload s3store vfs",
-		"ledger": `access checklist command condition erasure hashindex index integer keyfilter keyindex manifest memtable merkle
+		"ledger": `access accounts checklist command condition erasure hashindex index integer keyfilter keyindex manifest memtable merkle
 			metricset quota segfile sign sstable stateproof system tally thintail threshold timeline tlog vfs`,
 		"internal/server/tracing": "certs config dial timeline",
 		"ledger/nodeapi":          "client condition identity merkle objstore",
@@ -137,7 +137,8 @@ var layers = []map[string]string{
 		"internal/cluster/discovery":  "bootstrap config dial metricset nodeapi raft transport vfs wire",
 		"internal/cluster/failover":   "access condition dial humanize identity ledger merkle metricset nodeapi objstore raft vfs",
 		"internal/cluster/membership": "humanize identity nodeapi raft wire",
-		"internal/cluster/writeplan":  "access command erasure index ledger merkle nodeapi subject tlog wire",
+		"internal/cluster/bookplan":   "access accounts erasure ledger stateproof tlog",
+		"internal/cluster/writeplan":  "access accounts command erasure index ledger merkle nodeapi subject tlog transfer wire",
 		"internal/security/signer": `clock command condition cosig identity ledger merkle metricset nodeapi
 			plaintext raft sign subject timeline tlog vfs wire`,
 		"internal/server/feed": "access index ledger",
@@ -151,7 +152,7 @@ var layers = []map[string]string{
 		"internal/cluster/regions":  "humanize membership nodeapi raft transport wire",
 	},
 	{
-		"internal/cluster/node": `access archive bootstrap catchup checklist clock command condition datadir diskspace
+		"internal/cluster/node": `access accounts archive bookplan bootstrap catchup checklist clock command condition datadir diskspace
 			erasure failover identity index keybackup keystore ledger manifest membership merkle metricset nodeapi objstore ownership raft regions retention sign
 			signer stateproof stepwise subject threshold tier timeline tlog vfs wal wire writeplan`,
 		"internal/cluster/recovery": `bootstrap command humanize identity ledger manifest merkle nodeapi
@@ -159,7 +160,7 @@ var layers = []map[string]string{
 		"internal/server/privacy": "access erasure feed humanize index ledger retention subject threshold tlog",
 	},
 	{
-		"httpapi": `access admission checklist clock command condition cosig diag erasure evidence failover feed httpserver jsonenc jsonfilter listwire logflow
+		"httpapi": `access accounts admission bookplan checklist clock command condition cosig diag erasure evidence failover feed httpserver jsonenc jsonfilter listwire logflow
 			identity index integer ledger manifest merkle metricset nodeapi objstore percent position privacy prove quota readlog request retention runbook sign stateproof subject system threshold timeline tlog trust vfs`,
 		"internal/admin/audit": `access archive command erasure identity index manifest merkle objstore
 			plaintext segfile sign sstable stateproof system tlog trust userfile vfs wire`,
@@ -169,14 +170,14 @@ var layers = []map[string]string{
 		"internal/admin/bulk":      "client datafile erasure history integer tlog userfile",
 		"internal/admin/failback":  "client dial identity merkle raft recovery transport",
 		"internal/admin/forward":   "backoff client dial history jsonenc plaintext position release sign userfile vfs",
-		"internal/admin/fsck": `access archive bootstrap command discovery erasure humanize identity index keybackup ledger
+		"internal/admin/fsck": `access accounts archive bootstrap command discovery erasure humanize identity index keybackup ledger
 			manifest merkle objstore ownership raft signer sstable subject thintail tlog vfs wal`,
 		"internal/admin/inspect": `access archive bootstrap command humanize identity ledger
 			manifest objstore raft segfile sstable thintail tlog vfs wal`,
 		"internal/admin/lake":      "client history objstore spool tlog vfs",
 		"internal/admin/migrate":   "access client dial history humanize spool system tlog",
 		"internal/admin/reconcile": "access client command erasure index integer manifest merkle percent recovery system tlog transfer userfile",
-		"internal/storage/readonly": `access archive clock condition erasure index ledger merkle metricset
+		"internal/storage/readonly": `access accounts archive clock condition erasure index ledger merkle metricset
 			nodeapi objstore prove quota raft sign stateproof subject tier tlog vfs`,
 	},
 	{
@@ -198,7 +199,7 @@ var layers = []map[string]string{
 	},
 	{
 		"embedded/embeddedtest": "client embedded",
-		"cmd/scribe": `access archive audit auditfeed awskms backoff backup books bootstrap bulk calljson certs checklist client
+		"cmd/scribe": `access accounts archive audit auditfeed awskms backoff backup books bootstrap bulk calljson certs checklist client
 			config cosig datafile diag dial doctor erasure evidence failback forward fsck gateway history httpapi httpserver humanize identity index inspect integer jsonfilter keybackup lake masterkey migrate objopen
 			logflow objstore plaintext position readlog readonly reconcile recovery reload segfile sign sstable subject system tlog trust userfile vfs
 			wiring witness xlsx`,

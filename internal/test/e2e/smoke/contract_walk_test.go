@@ -50,6 +50,7 @@ func TestContract(t *testing.T) {
 			c.walkProofs()
 			c.walkLists()
 			c.walkQueries()
+			c.walkAccounts()
 			erasedID := c.walkSubjects()
 			c.send(409, "POST /v1/admin/keystore/rotate")
 			for _, p := range members.Nodes {
@@ -188,6 +189,15 @@ func (c *contract) walkLists() {
 		c.send(409, "GET "+path+"?cursor=0-0123456789abcdef")
 	}
 	c.send(400, "GET /v1/watch?to_time="+walkLater)
+}
+
+func (c *contract) walkAccounts() {
+	c.send(201, `POST /v1/batch {"ops":[{"op":"add","key":"wallets/ann","amount":"0"}]}`)
+	c.send(200, `PUT /v1/accounts {"records":"transfers/","accounts":[{"prefix":"wallets/","unit":"EUR","min":"0"}]}`)
+	c.send(200, "GET /v1/accounts")
+	c.send(409, `POST /v1/batch {"ops":[{"op":"add","key":"wallets/ann","amount":"1"}]}`)
+	c.send(200, "DELETE /v1/accounts?records=transfers/")
+	c.send(404, "DELETE /v1/accounts?records=transfers/")
 }
 
 func (c *contract) walkQueries() {

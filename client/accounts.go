@@ -1,0 +1,68 @@
+package client
+
+import (
+	"context"
+	"net/http"
+)
+
+const accountsPath = "/v1/accounts"
+
+// AccountRules declare a book: the prefix of its transfer records, and its accounts with their units and
+// bounds. The ledger then accepts a change of those keys only as a transfer that sums to 0 in each unit and
+// states the bounds. Any other write fails with CodeRuleViolated.
+type AccountRules struct {
+	Records  string        `json:"records"`
+	Accounts []AccountLine `json:"accounts"`
+	// SetBy is the access key that has declared this version. The ledger sets it.
+	SetBy string `json:"set_by,omitempty"`
+}
+
+// An AccountLine states the unit or the bounds of the accounts whose keys have its prefix and its suffix.
+// Each bound comes from the matching line that states it with the longest prefix, and then the longest suffix.
+type AccountLine struct {
+	Prefix string `json:"prefix"`
+	Suffix string `json:"suffix,omitempty"`
+	Unit   string `json:"unit,omitempty"`
+	// Min and Max are decimal integers, or "none" to lift the bound of a less specific line.
+	Min string `json:"min,omitempty"`
+	Max string `json:"max,omitempty"`
+}
+
+// A UnitTotal describes the existing accounts of one unit. It is the server's claim.
+type UnitTotal struct {
+	Unit     string `json:"unit"`
+	Accounts uint64 `json:"accounts"`
+	Sum      string `json:"sum"` // a decimal integer, which includes the held amounts
+	// OutOfBounds counts the accounts that are below their minimum or above their maximum.
+	OutOfBounds uint64 `json:"out_of_bounds"`
+}
+
+// SetAccountRules declares a book, or changes its bounds or adds accounts to it. It needs an admin's access
+// key. The existing balances become the opening state, and the call returns their totals. It fails with
+// CodeRuleViolated if the rules are invalid, or if an existing key does not fit them.
+func (c *Client) SetAccountRules(ctx context.Context, rules AccountRules) ([]UnitTotal, error) {
+	var out struct {
+		Totals []UnitTotal `json:"totals"`
+	}
+	err := c.changeJSON(ctx, http.MethodPut, accountsPath, rules, &out)
+	return out.Totals, err
+}
+
+// AccountRules lists the books whose records the access key may read. The list is not proven, but the rules
+// of each book are the value of its records prefix followed by "+rules", which Get proves.
+func (c *Client) AccountRules(ctx context.Context) ([]AccountRules, error) {
+	var out struct {
+		Books []AccountRules `json:"books"`
+	}
+	err := c.doJSON(ctx, &call{method: http.MethodGet, target: accountsPath}, &out)
+	return out.Books, err
+}
+
+// DropAccountRules ends the rules of the book with a records prefix, and leaves its keys as they are. It
+// fails with CodeRuleViolated while a hold is open or transfers keep arriving, and otherwise with
+// CodeBookNotFound if there is no such book.
+func (c *Client) DropAccountRules(ctx context.Context, records string) error {
+	var q query
+	q.add("records", records)
+	return c.changeJSON(ctx, http.MethodDelete, accountsPath+q.String(), nil, new(struct{}))
+}

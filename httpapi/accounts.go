@@ -1,0 +1,141 @@
+package httpapi
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/cluster/bookplan"
+	"github.com/scribe-ledger/scribe/internal/payments/accounts"
+	"github.com/scribe-ledger/scribe/ledger"
+)
+
+// maxSurveyTime limits a change of a book, which reads all of the book's keys.
+const maxSurveyTime = 10 * time.Minute
+
+// totalJSON describes the existing accounts of one unit.
+type totalJSON struct {
+	Unit        string `json:"unit"`
+	Accounts    uint64 `json:"accounts"`
+	Sum         string `json:"sum"`
+	OutOfBounds uint64 `json:"out_of_bounds"`
+}
+
+// listBooks serves GET /v1/accounts. A caller sees the books whose entry of rules it may read.
+func (h accountsHandler) listBooks(c *call) error {
+	q, err := c.req.parseQuery()
+	if err != nil {
+		return err
+	}
+	if err := c.read.awaitConsistency(&q); err != nil {
+		return err
+	}
+
+	books := []*accounts.Book{}
+	for _, b := range h.backend.Reads.Books().Books() {
+		if c.auth.checkKey([]byte(b.RulesKey())) == nil {
+			books = append(books, b)
+		}
+	}
+	return c.resp.encodeJSON(http.StatusOK, struct {
+		Books []*accounts.Book `json:"books"`
+	}{books})
+}
+
+// setBook serves PUT /v1/accounts.
+func (h accountsHandler) setBook(c *call) error {
+	body, err := c.body.readAll(accounts.MaxDocumentBytes, func() error { return accounts.ErrTooLarge })
+	if err != nil {
+		return err
+	}
+	book, err := accounts.Parse(body)
+	if err != nil {
+		return err
+	}
+
+	found, err := h.changeBook(c, book.Records, book)
+	if err != nil {
+		return err
+	}
+
+	totals := []totalJSON{}
+	for _, t := range found {
+		totals = append(totals, totalJSON{t.Unit, t.Accounts, t.Sum.String(), t.OutOfBounds})
+	}
+	return c.resp.encodeJSON(http.StatusOK, struct {
+		Records string      `json:"records"`
+		Totals  []totalJSON `json:"totals"`
+	}{book.Records, totals})
+}
+
+// dropBook serves DELETE /v1/accounts.
+func (h accountsHandler) dropBook(c *call) error {
+	q, err := c.req.parseQuery()
+	if err != nil {
+		return err
+	}
+	records, _, err := q.get("records")
+	if err != nil {
+		return err
+	}
+	if records == "" {
+		return badRequest("records must be the records prefix of the book to drop")
+	}
+
+	_, err = h.changeBook(c, records, nil)
+	if errors.Is(err, bookplan.ErrNotFound) {
+		return &problem{status: http.StatusNotFound, code: codeBookNotFound, detail: err.Error() + "; see scribe accounts show"}
+	}
+	if err != nil {
+		return err
+	}
+	return c.resp.encodeJSON(http.StatusOK, struct {
+		Records string `json:"records"`
+	}{records})
+}
+
+func (h accountsHandler) changeBook(c *call, records string, book *accounts.Book) ([]accounts.Total, error) {
+	c.auth.subject = records
+	if err := c.auth.reauthorize(); err != nil {
+		return nil, err
+	}
+
+	c.req.beginWait()
+	ctx, cancel := context.WithTimeout(c.req.withOrigin(c.req.Context()), maxSurveyTime)
+	defer cancel()
+	return h.backend.Member.Books.ChangeBook(ctx, bookplan.Change{Principal: c.auth.principalName(), Records: records, Book: book})
+}
+
+// violationProblem returns the problem of a broken rule. A document that is invalid by itself is a bad request.
+func violationProblem(v *accounts.Violation) *problem {
+	p := &problem{status: http.StatusConflict, code: codeRuleViolated, cause: v, rule: v.Rule, detail: v.Error()}
+	if v.Rule == accounts.RuleDocument {
+		p.status = http.StatusBadRequest
+	}
+	if v.Key != "" {
+		p.key = []byte(v.Key)
+	}
+	return p
+}
+
+// explainDemand converts err, the result of cmd, if only a condition that a book has added has failed. A
+// verifying client would take a rejection that its own request does not justify for tampering.
+func (c *call) explainDemand(cmd *ledger.Command, err error) error {
+	if e, ok := errors.AsType[*ledger.AddError](err); ok && cmd.Ops[e.OpIndex].Add == nil {
+		return accounts.Demand{OpIndex: e.OpIndex, Kind: accounts.ZeroBalance}.Violation(string(cmd.Ops[e.OpIndex].Key))
+	}
+
+	failed, ok := errors.AsType[*ledger.PreconditionError](err)
+	if !ok || failed.IsCheck || !failed.Exists {
+		return err
+	}
+	op := &cmd.Ops[failed.OpIndex]
+	book := c.backend.Reads.Books().Find(string(op.Key))
+	if len(op.Conditions) > 0 && (book == nil || !book.IsRecordKey(string(op.Key))) {
+		return err
+	}
+
+	violation := accounts.Demand{OpIndex: failed.OpIndex, Kind: accounts.NeverWritten}.Violation(string(op.Key))
+	return c.blameRestriction(op.Key, op.Conditions, failed, violation)
+}
