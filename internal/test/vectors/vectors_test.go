@@ -34,7 +34,11 @@ func TestVectorsAreCurrent(t *testing.T) {
 }
 
 func checkFile(t *testing.T, kind string, vectors any) {
-	name, want := filepath.Join("../../../sdk/testdata", kind+".json"), encodeJSON(vectors, " ")
+	checkText(t, kind, encodeJSON(vectors, " "))
+}
+
+func checkText(t *testing.T, kind, want string) {
+	name := filepath.Join("../../../sdk/testdata", kind+".json")
 	if os.Getenv("UPDATE_VECTORS") != "" {
 		if err := os.WriteFile(name, []byte(want), 0o644); err != nil {
 			t.Fatal(err)
