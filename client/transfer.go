@@ -68,8 +68,8 @@ type TransferResult struct {
 
 // A DeclineReason identifies the add for which a transfer was declined.
 type DeclineReason struct {
-	Code    Code     // CodeBoundViolated, CodeIntegerOverflow or CodeKeyNotFound
-	Key     string   // of the add
+	Code    Code     // CodeBoundViolated, CodeIntegerOverflow, CodeKeyNotFound or CodeVoided
+	Key     string   // of the add; empty with CodeVoided
 	Balance *big.Int // before the add; nil if the key has none
 }
 
@@ -79,14 +79,19 @@ type DeclineReason struct {
 // A decline and a conflict are results, and not errors. After an error, the outcome is not known:
 // repeat the call, once the cause is fixed if the ledger has rejected the request. If the failed call
 // did move the money, the repetition gets TransferAppliedBefore, and no call gets TransferApplied.
+// An *Error with CodeRuleViolated is definite: the call has written nothing, and t.Key is still free.
 func (c *Client) SubmitTransfer(ctx context.Context, t Transfer) (TransferResult, error) {
 	request, err := newTransferRequest(&t)
 	if err != nil {
-		err = fmt.Errorf("client: invalid transfer: %w", err)
-		return TransferResult{Outcome: TransferUnknown, Err: err}, err
+		return invalidTransfer("transfer", err)
 	}
 	result := c.decideTransfers(ctx, []*transferRequest{request})[0]
 	return result, result.Err
+}
+
+func invalidTransfer(kind string, cause error) (TransferResult, error) {
+	err := fmt.Errorf("client: invalid %s: %w", kind, cause)
+	return TransferResult{Outcome: TransferUnknown, Err: err}, err
 }
 
 // An InvalidTransferError identifies the transfer for which [Client.SubmitTransfers] rejected its list.

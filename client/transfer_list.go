@@ -193,12 +193,17 @@ func (l *transferList) readRecords(ctx context.Context, transfers []*listedTrans
 
 // getRecords returns the values of the transfers' recordKeys.
 func (l *transferList) getRecords(ctx context.Context, transfers []*listedTransfer) (map[string]*Value, error) {
-	if l.outage != nil {
-		return nil, stoppedError(l.outage)
-	}
 	var keys []string
 	for _, t := range transfers {
 		keys = append(keys, t.recordKeys()...)
+	}
+	return l.getValues(ctx, keys)
+}
+
+// getValues returns the values of keys in one state.
+func (l *transferList) getValues(ctx context.Context, keys []string) (map[string]*Value, error) {
+	if l.outage != nil {
+		return nil, stoppedError(l.outage)
 	}
 	via := l.c.direct()
 	via.lastsLong = l.lastsLong

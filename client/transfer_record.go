@@ -25,7 +25,10 @@ type transferRequest struct {
 	key, subject string
 	adds         []BatchOp
 	data         json.RawMessage
+	hold         *transfer.Hold // nil for an ordinary transfer
 }
+
+func (t *transferRequest) isVoid() bool { return t.hold != nil && t.hold.Action == transfer.Void }
 
 // Validate returns the reason why [Client.SubmitTransfers] would reject t as invalid, or nil. It sends no
 // request.
@@ -35,11 +38,34 @@ func (t *Transfer) Validate() error {
 }
 
 func newTransferRequest(t *Transfer) (*transferRequest, error) {
-	if t.Key == "" {
-		return nil, errors.New("its key is empty")
+	request, err := newUnbalancedRequest(t)
+	if err != nil {
+		return nil, err
 	}
-	if strings.HasSuffix(t.Key, transfer.DataSuffix) {
-		return nil, fmt.Errorf("its key %q ends in %s, which is reserved for the data of transfers", t.Key, transfer.DataSuffix)
+
+	if len(request.adds) < 2 {
+		return nil, errors.New("it needs at least two adds: a debit and a credit")
+	}
+	if sum := sumAmounts(request.adds); sum.Sign() != 0 {
+		return nil, fmt.Errorf("its amounts sum to %v, and not to 0", sum)
+	}
+	return request, nil
+}
+
+func checkRecordKey(key string) error {
+	if key == "" {
+		return errors.New("its key is empty")
+	}
+	if strings.HasSuffix(key, transfer.DataSuffix) {
+		return fmt.Errorf("its key %q ends in %s, which is reserved for the data of transfers", key, transfer.DataSuffix)
+	}
+	return nil
+}
+
+// newUnbalancedRequest is like newTransferRequest, but accepts adds of any number and sum.
+func newUnbalancedRequest(t *Transfer) (*transferRequest, error) {
+	if err := checkRecordKey(t.Key); err != nil {
+		return nil, err
 	}
 	longestKey := t.Key
 	if t.Subject != "" {
@@ -51,7 +77,7 @@ func newTransferRequest(t *Transfer) (*transferRequest, error) {
 	if err := checkSubject(t.Subject); err != nil {
 		return nil, err
 	}
-	adds, err := t.toAdds()
+	adds, err := toAddOps(t.Key, t.Adds)
 	if err != nil {
 		return nil, err
 	}
@@ -79,14 +105,10 @@ func replaceLoneSurrogates(text []byte) []byte {
 	})
 }
 
-// toAdds validates the debits and credits, and returns them as operations.
-func (t *Transfer) toAdds() ([]BatchOp, error) {
-	if len(t.Adds) < 2 {
-		return nil, errors.New("it needs at least two adds: a debit and a credit")
-	}
-	ops := make([]BatchOp, len(t.Adds))
-	sum := new(big.Int)
-	for i, add := range t.Adds {
+// toAddOps validates the debits and credits of the record under key, and returns them as operations.
+func toAddOps(key string, adds []TransferAdd) ([]BatchOp, error) {
+	ops := make([]BatchOp, len(adds))
+	for i, add := range adds {
 		if add.Key == "" || !utf8.ValidString(add.Key) {
 			return nil, fmt.Errorf("the key %q of an add is empty or not valid UTF-8", add.Key)
 		}
@@ -96,22 +118,43 @@ func (t *Transfer) toAdds() ([]BatchOp, error) {
 		if add.Min != nil && add.Max != nil && add.Min.Cmp(add.Max) > 0 {
 			return nil, fmt.Errorf("the minimum of %q exceeds its maximum", add.Key)
 		}
-		if add.Key == t.Key {
+		if add.Key == key {
 			return nil, fmt.Errorf("%q is both its key and that of an add", add.Key)
 		}
-		ops[i] = BatchOp{Op: OpAdd, Key: add.Key, Amount: add.Amount, Min: add.Min, Max: add.Max}
-		if add.IfExists {
-			ops[i].If = IfExists()
-		}
+		ops[i] = add.toOp()
 		if err := ops[i].checkAdd(); err != nil {
 			return nil, err
 		}
-		sum.Add(sum, add.Amount)
-	}
-	if sum.Sign() != 0 {
-		return nil, fmt.Errorf("its amounts sum to %v, and not to 0", sum)
 	}
 	return ops, nil
+}
+
+func (add TransferAdd) toOp() BatchOp {
+	op := BatchOp{Op: OpAdd, Key: add.Key, Amount: add.Amount, Min: add.Min, Max: add.Max}
+	if add.IfExists {
+		op.If = IfExists()
+	}
+	return op
+}
+
+func parseRecordedAdd(add transfer.Add) TransferAdd {
+	return TransferAdd{Key: add.Key, Amount: add.Change(), Min: parseBalance(add.Min), Max: parseBalance(add.Max), IfExists: add.IfExists}
+}
+
+func opsOfRecordedAdds(adds []transfer.Add) []BatchOp {
+	ops := make([]BatchOp, len(adds))
+	for i, add := range adds {
+		ops[i] = parseRecordedAdd(add).toOp()
+	}
+	return ops
+}
+
+func sumAmounts(adds []BatchOp) *big.Int {
+	sum := new(big.Int)
+	for _, add := range adds {
+		sum.Add(sum, add.Amount)
+	}
+	return sum
 }
 
 func (t *transferRequest) dataKey() string { return t.key + transfer.DataSuffix }
@@ -142,6 +185,7 @@ func (t *transferRequest) decliningOps(reason DeclineReason) []BatchOp {
 // recordOps completes record with the transfer's content. It returns the record's put, followed by
 // that of the data if the transfer has a subject.
 func (t *transferRequest) recordOps(record transfer.Record) []BatchOp {
+	record.Hold = t.hold
 	record.Adds = t.recordedAdds()
 	record.HasSubject = t.subject != ""
 	var salt [transfer.SaltBytes]byte
@@ -193,27 +237,49 @@ func (t *transferRequest) declineReason(err error) (_ DeclineReason, isDecline b
 // resultOf returns the result of the transfer if stored is the value under its key. dataEntry is the
 // value under its dataKey, which may be nil.
 func (t *transferRequest) resultOf(stored, dataEntry *Value) (TransferResult, error) {
-	result := TransferResult{Outcome: TransferConflict, Seq: stored.Seq, Proven: stored.Proven}
 	record, isRecord := parseTransferRecord(stored)
-	isSame := isRecord && isSameAdds(record.Adds, t.recordedAdds()) && record.HasSubject == (t.subject != "")
-	if isSame {
-		var err error
-		isSame, err = t.isSameData(record, dataEntry)
-		if err != nil {
-			return TransferResult{}, err
-		}
+	if !isRecord {
+		return conflictWith(stored), nil
 	}
+	if record.IsEarlyVoid() && t.hold != nil {
+		return declinedBy(stored, record), nil // The void could not know the content of its reservation.
+	}
+
+	isSame, err := t.isSameContent(record, dataEntry)
 	switch {
+	case err != nil:
+		return TransferResult{}, err
 	case !isSame:
-		result.Existing = stored
+		return conflictWith(stored), nil
 	case record.Outcome == transfer.Applied:
-		result.Outcome = TransferAppliedBefore
-	default:
-		result.Outcome = TransferDeclined
-		result.Reason = DeclineReason{Code: Code(record.Reason.Code), Key: record.Reason.Key, Balance: parseBalance(record.Reason.Balance)}
+		return TransferResult{Outcome: TransferAppliedBefore, Seq: stored.Seq, Proven: stored.Proven}, nil
 	}
-	return result, nil
+	return declinedBy(stored, record), nil
 }
+
+func conflictWith(stored *Value) TransferResult {
+	return TransferResult{Outcome: TransferConflict, Seq: stored.Seq, Proven: stored.Proven, Existing: stored}
+}
+
+// declinedBy returns the result that the declined record in stored gives.
+func declinedBy(stored *Value, record *transfer.Record) TransferResult {
+	reason := DeclineReason{Code: Code(record.Reason.Code), Key: record.Reason.Key, Balance: parseBalance(record.Reason.Balance)}
+	return TransferResult{Outcome: TransferDeclined, Seq: stored.Seq, Proven: stored.Proven, Reason: reason}
+}
+
+func (t *transferRequest) isSameContent(record *transfer.Record, dataEntry *Value) (bool, error) {
+	switch {
+	case !isSameHold(record.Hold, t.hold) || !isSameAdds(record.Adds, t.recordedAdds()):
+		return false, nil
+	case t.isVoid():
+		return true, nil // Its data only tells an expiry from another void.
+	case record.HasSubject != (t.subject != ""):
+		return false, nil
+	}
+	return t.isSameData(record, dataEntry)
+}
+
+func isSameHold(a, b *transfer.Hold) bool { return a == b || (a != nil && b != nil && *a == *b) }
 
 // parseTransferRecord returns the record in v, and reports false for a foreign value.
 func parseTransferRecord(v *Value) (_ *transfer.Record, isRecord bool) {

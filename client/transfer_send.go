@@ -218,6 +218,8 @@ func (l *transferList) settleDeclining(t *listedTransfer, receipt BatchReceipt, 
 		t.result = TransferResult{Outcome: TransferDeclined, Seq: receipt.FirstSeq, Proven: receipt.Proven, Reason: *t.rejection}
 	case isRecordTaken(err):
 		t.isTaken = true
+	case IsCode(err, CodeRuleViolated):
+		t.fail(err) // The rules have changed since the add was rejected, and neither batch has been written.
 	default:
 		l.noteFailure(err)
 		t.fail(unknownTransfer(err))

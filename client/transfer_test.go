@@ -28,6 +28,7 @@ func TestTransferVectors(t *testing.T) {
 	var vectors []struct {
 		Name    string
 		Request struct {
+			Hold *transfer.Hold
 			Adds []transfer.Add
 			Data string
 		}
@@ -35,22 +36,32 @@ func TestTransferVectors(t *testing.T) {
 		Record      string
 		Want        TransferOutcome
 		Reason      transfer.Reason
+		IsWritten   bool `json:"is_written"`
 	}
 	readTable(t, "transfers.json", &vectors)
 	for _, v := range vectors {
 		requested := Transfer{Key: "transfers/1", Data: json.RawMessage(v.Request.Data)}
 		for _, add := range v.Request.Adds {
-			requested.Adds = append(requested.Adds, TransferAdd{Key: add.Key, Amount: parseBalance(add.Amount),
-				Min: parseBalance(add.Min), Max: parseBalance(add.Max), IfExists: add.IfExists})
+			requested.Adds = append(requested.Adds, parseRecordedAdd(add))
 		}
-		request, err := newTransferRequest(&requested)
+		request, err := newUnbalancedRequest(&requested)
 		if err != nil {
 			t.Fatalf("%s: %v", v.Name, err)
 		}
+		request.hold = v.Request.Hold
 		got, err := request.resultOf(&Value{Data: []byte(v.Record), ContentType: v.ContentType}, nil)
 		reason := transfer.Reason{Code: string(got.Reason.Code), Key: got.Reason.Key, Balance: decimalOrEmpty(got.Reason.Balance)}
 		if err != nil || got.Outcome != v.Want || reason != v.Reason {
 			t.Errorf("%s: got %s with %+v and %v, want %s with %+v", v.Name, got.Outcome, reason, err, v.Want, v.Reason)
+		}
+
+		written := request.applyingOps()
+		if v.Want == TransferDeclined {
+			written = request.decliningOps(got.Reason)
+		}
+		withoutSalt, _, _ := strings.Cut(string(written[0].Value), `"salt"`)
+		if v.IsWritten && !strings.HasPrefix(v.Record, withoutSalt+`"salt"`) {
+			t.Errorf("%s: the request writes %s", v.Name, written[0].Value)
 		}
 	}
 }
@@ -184,6 +195,35 @@ func TestInvalidTransfersAreNotSent(t *testing.T) {
 	}
 	if _, err := c.SubmitTransfers(t.Context(), make([]Transfer, maxTransfers+1)); err == nil || !strings.Contains(err.Error(), "limit") {
 		t.Errorf("too many transfers: %v", err)
+	}
+}
+
+func TestInvalidHoldsAreRejected(t *testing.T) {
+	add := func(key string, amount int64) TransferAdd { return TransferAdd{Key: key, Amount: big.NewInt(amount)} }
+	reserve := func(key string, debit TransferAdd, timeout time.Duration) error {
+		return (&Reservation{Key: key, Debit: debit, Timeout: timeout}).Validate()
+	}
+	capture := func(adds ...TransferAdd) error { return (&Transfer{Key: "t", Adds: adds}).ValidateCapture() }
+	const longest = transfer.MaxTimeout * time.Second
+
+	testkit.NoError(t, reserve(strings.Repeat("t", 4085), add("a", -1), longest))
+	testkit.NoError(t, capture(add("a", 2), add("b", -1)))
+	for want, err := range map[string]error{
+		"key is empty":        ValidateHoldKey(""),
+		"ends in /data":       ValidateHoldKey("t/data"),
+		"ends in +close":      reserve("t+close", add("a", -1), time.Hour),
+		"more than 4085":      reserve(strings.Repeat("t", 4086), add("a", -1), time.Hour),
+		"must be negative":    reserve("t", add("a", 0), time.Hour),
+		"must have an amount": reserve("t", TransferAdd{Key: "a"}, time.Hour),
+		"timeout is 0s":       reserve("t", add("a", -1), 0),
+		"at most 100 years":   reserve("t", add("a", -1), longest+1),
+		"ends in +held":       capture(add("a+held", 1)),
+		"sum to 0":            capture(),
+		"sum to -1":           capture(add("a", -1)),
+	} {
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
 	}
 }
 
