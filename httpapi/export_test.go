@@ -54,3 +54,19 @@ func (a *API) TakeExpansionMemory() (release func()) {
 
 // HeldMemory returns the bytes that requests have reserved.
 func (a *API) HeldMemory() int64 { return a.budget.Held() }
+
+// WriteRoutes returns the patterns of the declared routes that write keys of the caller's choice.
+func WriteRoutes() (patterns []string) {
+	for _, spec := range newAPI(Options{Backend: serving(newModel())}).declareRoutes() {
+		isOperatorRoute := spec.audit != notAudited && !spec.batch
+		if spec.writes && !isOperatorRoute {
+			patterns = append(patterns, spec.pattern)
+		}
+	}
+	return patterns
+}
+
+// IsCommonPath reports whether a request for path keeps its connection on the port's fast path.
+func IsCommonPath(path string) bool {
+	return New(Options{Backend: serving(newModel())}).isCommonPath(path)
+}

@@ -29,6 +29,7 @@ type fakeMember interface {
 	Writer
 	KeyManager
 	IndexManager
+	BookManager
 	Signer
 	Membership
 	Maintainer

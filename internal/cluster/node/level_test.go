@@ -80,7 +80,7 @@ func TestQuorumRaisesOlderClusterToFloor(t *testing.T) {
 	early := c.Node(1).Driver().Begin(nodetest.Put("early", "v"), time.Time{})
 	_, err := c.AwaitOutcome(early)
 	testkit.NoError(t, err)
-	expectLevel(c, identity.Floor, nodeapi.UpgradeDone)
+	expectLevel(c, identity.Floor, nodeapi.UpgradeUnconfirmed)
 
 	log := c.Leader().Driver().LogReader()
 	entries, err := log.Entries(1, log.LastIndex()+1, 1<<20)
@@ -95,7 +95,7 @@ func TestQuorumRaisesOlderClusterToFloor(t *testing.T) {
 	}
 
 	c.Restart(3)
-	expectLevel(c, identity.Floor, nodeapi.UpgradeDone)
+	expectLevel(c, identity.Floor, nodeapi.UpgradeUnconfirmed)
 	c.AwaitEqualLedgers()
 }
 
