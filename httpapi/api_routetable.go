@@ -167,7 +167,7 @@ func (h proofHandler) routes() []routeSpec {
 			needs: anyOf(access.InspectAll), audit: notAudited},
 
 		{pattern: "GET /checkpoint", class: classCheckpoint, handler: on(proofHandler.getCheckpoint),
-			needs: anyOf(access.Inspect), homeName: "checkpoint",
+			needs: anyOf(access.Inspect), common: true, homeName: "checkpoint",
 			params: paramNames("current as_of_time", freshParams)},
 		{pattern: "GET /checkpoint/key", class: classCheckpoint, handler: on(proofHandler.getVerifierKeys),
 			needs: anyOf(access.Nothing), common: true},
@@ -285,7 +285,7 @@ func (h keysHandler) routes() []routeSpec {
 	on := bind(h.withBackend)
 	return []routeSpec{
 		{pattern: "GET /v1/whoami", class: classHome, handler: on(keysHandler.describeCaller),
-			needs: anyOf(access.Nothing), whileClosed: true},
+			needs: anyOf(access.Nothing), common: true, whileClosed: true},
 		{pattern: "GET /v1/admin/keys", class: classAdmin, handler: on(keysHandler.listKeys),
 			needs: anyOf(access.Provision), audit: AuditKey, homeName: "keys",
 			params: paramNames(freshParams)},

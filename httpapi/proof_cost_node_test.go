@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
@@ -183,15 +184,51 @@ func TestLiesInStateProofs(t *testing.T) {
 
 func TestQueriesOfAnIdleLedgerTakeOneRequest(t *testing.T) {
 	c, m := startOrders(t)
-	for customer := range 3 {
+	countRequests := func(customer string) int64 {
 		m.requests.Store(0)
-		for _, err := range c.Query(t.Context(), byCustomer().Name, client.QueryOptions{Eq: []string{fmt.Sprint(customer)}}) {
+		for _, err := range c.Query(t.Context(), byCustomer().Name, client.QueryOptions{Eq: []string{customer}}) {
 			testkit.NoError(t, err)
 		}
-
-		// The first query also fetches the entries that follow the sorted trees.
-		if customer > 0 && m.requests.Load() != 1 {
-			t.Errorf("query %d has taken %d requests", customer, m.requests.Load())
-		}
+		return m.requests.Load()
 	}
+	readSize := func() uint64 {
+		status, err := c.Status(t.Context())
+		testkit.NoError(t, err)
+		return status.TreeSize
+	}
+
+	// The node appends entries of its own for a while after the seals.
+	for {
+		size := readSize()
+		countRequests("0") // also fetches the entries that follow the sorted trees
+		first, second := countRequests("1"), countRequests("2")
+		if readSize() != size {
+			continue
+		}
+
+		if first != 1 || second != 1 {
+			t.Errorf("the queries have taken %d and %d requests", first, second)
+		}
+		return
+	}
+}
+
+// A connection that leaves the fast path never returns, so one rare request would slow down all later ones.
+func TestVerifiedCallsStayOnTheFastPath(t *testing.T) {
+	withEachProof(t, func(t *testing.T, n *caller, o client.Options) {
+		c := n.connect(o, transportFunc(func(r *http.Request) (*http.Response, error) {
+			if !httpapi.IsCommonPath(r.URL.Path) {
+				t.Errorf("%s %s leaves the fast path", r.Method, r.URL.Path)
+			}
+			return n.http.Transport.RoundTrip(r)
+		}))
+
+		_, err := c.Put(t.Context(), "t/key", []byte("value"), client.PutOptions{})
+		testkit.NoError(t, err)
+		_, err = c.Get(t.Context(), "t/key", client.GetOptions{})
+		testkit.NoError(t, err)
+		payment := toClientTransfer("t/pay/1", move(bankEUR, annEUR, 1))
+		wantTransferOutcome(t, c, payment, client.TransferApplied)
+		wantTransferOutcome(t, c, payment, client.TransferAppliedBefore)
+	})
 }
