@@ -1,7 +1,5 @@
 """The fixtures that installing the package adds to pytest."""
 
-import os
-from base64 import b64encode
 from collections.abc import Iterator
 
 import pytest
@@ -11,17 +9,18 @@ from .testing import Node, run_node
 
 
 @pytest.fixture
-def scribe_node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
-    """A node with an empty ledger, which is deleted after the test. It accepts subjects."""
-    master_key = tmp_path_factory.mktemp("scribe") / "master.key"
-    master_key.touch(0o600)
-    master_key.write_bytes(b64encode(os.urandom(32)))
-    with run_node("--master-key-file", str(master_key)) as node:
+def scribe_node() -> Iterator[Node]:
+    """A node with an empty ledger, which is deleted after the test. It accepts subjects.
+
+    For rules and access keys, override this fixture with one that passes them to `run_node`.
+    """
+    with run_node() as node:
         yield node
 
 
 @pytest.fixture
 def ledger(scribe_node: Node) -> Iterator[Client]:
-    """A verifying client of `scribe_node`."""
-    with Client(scribe_node.url, verify=scribe_node.verifier_key) as client:
+    """A verifying client of `scribe_node`, with the first of its access keys if it has any."""
+    access_key = next(iter(scribe_node.access_keys.values()), None)
+    with Client(scribe_node.url, verify=scribe_node.verifier_key, access_key=access_key) as client:
         yield client
