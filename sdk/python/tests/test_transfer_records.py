@@ -11,7 +11,8 @@ import pytest
 
 from scribe_ledger import Add, Entry, Transfer
 from scribe_ledger._json_values import is_same_json, parse_strict_json
-from scribe_ledger._transfer_records import TransferRequest, parse_applied_adds
+from scribe_ledger._transfer_parser import parse_applied_adds
+from scribe_ledger._transfer_records import TransferRequest
 
 DEPTH = 10_000  # the limit for a field's value
 HEAD = b'{"outcome":"applied","adds":[{"key":"a","amount":"-1"},{"key":"b","amount":"1"}],'

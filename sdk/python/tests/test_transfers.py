@@ -18,6 +18,7 @@ import scribe_ledger as scribe
 from proxy import Call, Proxy, Reply, problem
 from scribe_ledger import Add, AsyncClient, Client, DeclineReason, Entry, Put, Transfer
 from scribe_ledger._proofs.binary import Reader, encode
+from scribe_ledger._transfer_parser import HoldStep
 from scribe_ledger._transfer_records import TransferRequest
 from scribe_ledger.testing import Node, run_node
 
@@ -143,14 +144,21 @@ def test_vectors(vector: dict[str, Any]) -> None:
         )
         for add in vector["request"]["adds"]
     ]
-    request = TransferRequest(Transfer("t", adds, data=json.loads(vector["request"]["data"])))
+    hold = vector["request"].get("hold")
+    if hold:
+        hold = HoldStep(hold["action"], int(hold["timeout"]) if "timeout" in hold else None)
+    transfer = Transfer("t", adds, data=json.loads(vector["request"]["data"]))
+    request = TransferRequest(transfer, hold)
     value, now = vector["record"].encode(), datetime.now(UTC)
     stored = Entry("t", 1, now, value, len(value), content_type=vector["content_type"])
     reason = vector.get("reason")
     if reason:
         balance = int(reason["balance"]) if "balance" in reason else None
-        reason = DeclineReason(reason["code"], reason["key"], balance)
+        reason = DeclineReason(reason["code"], reason.get("key", ""), balance)
     assert request.compare(stored) == (vector["want"], reason)
+    if vector.get("is_written"):
+        salt = len('00112233445566778899aabbccddeeff"}')
+        assert request.build_batch(reason)[0].value[:-salt] == value[:-salt]
 
 
 def test_each_key_has_one_outcome(wallet: Wallet) -> None:

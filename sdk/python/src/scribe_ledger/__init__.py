@@ -19,6 +19,8 @@ from ._errors import (
     ErasedError,
     ForbiddenError,
     ForkError,
+    HoldExceededError,
+    HoldNotFoundError,
     IncompleteError,
     InconclusiveError,
     LostTailError,
@@ -26,6 +28,7 @@ from ._errors import (
     OutcomeUnknownError,
     ProtocolError,
     RollbackError,
+    RuleViolatedError,
     ScribeError,
     ServerError,
     StaleError,
@@ -82,6 +85,7 @@ from ._streams import ValueStream
 from ._tenants import Retention, Tenant, TenantClosure
 from ._time_limit import deadline
 from ._transaction import AsyncTransaction
+from ._transfer_parser import HoldStep, RecordedAdd, TransferRecord, parse_transfer_record
 from ._transfer_records import Transfer
 from ._writer import AsyncWriter
 
@@ -114,6 +118,9 @@ __all__ = [
     "ExpiryPreview",
     "ForbiddenError",
     "ForkError",
+    "HoldExceededError",
+    "HoldNotFoundError",
+    "HoldStep",
     "IncompleteError",
     "InconclusiveError",
     "Index",
@@ -132,9 +139,11 @@ __all__ = [
     "Proven",
     "Put",
     "Receipt",
+    "RecordedAdd",
     "Remains",
     "Retention",
     "RollbackError",
+    "RuleViolatedError",
     "ScribeError",
     "ServerError",
     "StaleError",
@@ -147,6 +156,7 @@ __all__ = [
     "Transaction",
     "TransactionResult",
     "Transfer",
+    "TransferRecord",
     "TransferResult",
     "UnauthenticatedError",
     "UnavailableError",
@@ -170,6 +180,7 @@ __all__ = [
     "evidence_html",
     "evidence_key",
     "fingerprint",
+    "parse_transfer_record",
 ]
 
 # Tracebacks and pickles name the public module.

@@ -32,6 +32,7 @@ from ._erasure_receipt import require_erasure
 from ._evidence_request import Form, request_evidence, request_index_evidence
 from ._expiry import Expiry, expire, resume_expiry
 from ._given_keys import GivenKeys, Verify
+from ._holds import Holds
 from ._indexes import (
     Equal,
     IndexValue,
@@ -193,6 +194,7 @@ class AsyncClient:
         )
         self._lists = WriteLists(self._writes, verified.rejections if verified else None)
         self._outcomes = Outcomes(transport, self._reads, verified.amounts if verified else None)
+        self._holds = Holds(self._outcomes, self._lists)
 
     async def __aenter__(self) -> AsyncClient:
         return self
@@ -357,10 +359,7 @@ class AsyncClient:
         unless `no_sharing` is set.
         """
         request = TransferRequest(Transfer(key, adds, data=data, subject=subject))
-        [result] = await Transfers(self._outcomes, self._lists, [request]).run()
-        if result.error:
-            raise result.error
-        return result
+        return await Transfers(self._outcomes, self._lists, [request]).run_one()
 
     async def transfer_many(self, transfers: Iterable[Transfer]) -> list[TransferResult]:
         """Decide up to 10,000 transfers in order, in few requests, and return the result of each.
@@ -373,6 +372,41 @@ class AsyncClient:
         if len(requests) > MAX_TRANSFERS:
             raise ValueError(f"a call can have at most {MAX_TRANSFERS} transfers")
         return await Transfers(self._outcomes, self._lists, requests).run()
+
+    async def reserve(
+        self,
+        key: Key,
+        debit: Add,
+        timeout: float | timedelta,  # noqa: ASYNC109  # It limits the hold, and not the call.
+        *,
+        data: Any = None,
+        subject: str | None = None,
+    ) -> TransferResult:
+        """Hold the amount of a debit, so that its account cannot spend it. It needs account rules.
+
+        This is a transfer from the account to its key followed by "+held". After `timeout` seconds,
+        `scribe holds expire` may void the hold. If `void` came first, the result is "declined".
+        """
+        return await self._holds.reserve(key, debit, timeout, data, subject)
+
+    async def capture(
+        self, key: Key, adds: Sequence[Add], *, data: Any = None, subject: str | None = None
+    ) -> TransferResult:
+        """Pay `adds` from the hold that was reserved under `key`, and return the rest to its payer.
+
+        The result is "conflict" if the hold was declined, voided or captured with other content.
+        A capture is never declined: HoldNotFoundError, HoldExceededError and the rejection of an
+        add append nothing, and leave the hold as it is.
+        """
+        return await self._holds.capture(key, adds, data, subject)
+
+    async def void(self, key: Key) -> TransferResult:
+        """Return the whole hold that was reserved under `key` to its payer.
+
+        The result is "conflict" if the hold was captured. It is "declined" if the reservation was
+        declined or has not arrived; then no reservation under `key` will ever hold money.
+        """
+        return await self._holds.void(key)
 
     async def evidence(
         self,

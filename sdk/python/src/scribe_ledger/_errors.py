@@ -68,6 +68,13 @@ class AddRejectedError(ServerError):
     balance: int | None = None
 
 
+class RuleViolatedError(ServerError):
+    """A write breaks the account rule `rule` at `key`. Nothing was appended, not even a decline."""
+
+    rule: str = ""
+    key: str = ""
+
+
 class NotFoundError(ServerError):
     """The key to delete has no live version."""
 
@@ -131,6 +138,14 @@ class UnprovenWriteError(OutcomeUnknownError):
 
 class ConflictError(ScribeError):
     """Every attempt of a transaction conflicted with other writes. Nothing was appended."""
+
+
+class HoldNotFoundError(ScribeError):
+    """A capture has found no reservation. Nothing was appended, so repeat the call later."""
+
+
+class HoldExceededError(ScribeError):
+    """A capture takes more than was reserved. Nothing was appended, and the hold stays open."""
 
 
 class ProtocolError(ScribeError):
@@ -354,6 +369,7 @@ _ADD_CODES = "bound_violated", "integer_overflow", "not_an_integer", "add_to_sub
 _CLASS_BY_CODE: dict[str, type[ServerError]] = {
     **dict.fromkeys(_ADD_CODES, AddRejectedError),
     "precondition_failed": ConditionFailedError,
+    "rule_violated": RuleViolatedError,
     "key_not_found": NotFoundError,
     "version_not_found": NotFoundError,
     "unauthenticated": UnauthenticatedError,

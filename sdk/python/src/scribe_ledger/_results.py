@@ -197,9 +197,12 @@ class TransactionResult[T](Serializable):
 
 @dataclass(frozen=True, slots=True)
 class DeclineReason(Serializable):
-    """Why the add to `key` has failed. `balance` is the balance before it, if there was one."""
+    """Why the add to `key` has failed. `balance` is the balance before it, if there was one.
 
-    code: Literal["bound_violated", "integer_overflow", "key_not_found"]
+    With "voided", a hold was voided before its reservation arrived, and `key` is empty.
+    """
+
+    code: Literal["bound_violated", "integer_overflow", "key_not_found", "voided"]
     key: str
     balance: int | None = None
 

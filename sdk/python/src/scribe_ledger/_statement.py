@@ -24,7 +24,8 @@ from ._reached import ReachedCheck
 from ._reads import Listing, Reads, take
 from ._results import Entry
 from ._serializable import Serializable
-from ._statement_transfers import Change, name_transfers
+from ._statement_transfers import Change, Named, name_transfers
+from ._transfer_parser import HoldAction
 from ._transport import Transport
 from ._wire import Request
 
@@ -46,7 +47,8 @@ class StatementLine(Serializable):
 
     `transfer_key` is the key of the applied transfer whose record has this line's account and
     amount at this place, if the caller may read that record. In a batch of more than 100 entries,
-    it is set only if the record is the first entry, as that of a payout is.
+    it is set only if the record is the first entry, as that of a payout is. If that transfer is a
+    step of a hold, `hold` is its action, and a capture has the accounts that it pays in `payees`.
     """
 
     seq: int
@@ -57,6 +59,8 @@ class StatementLine(Serializable):
     others: tuple[Entry, ...] = ()
     incomplete: bool = False
     transfer_key: str | None = None
+    hold: HoldAction | None = None
+    payees: tuple[str, ...] = ()
 
 
 type Lines = AsyncGenerator[StatementLine]
@@ -150,7 +154,11 @@ async def _add_others(
     lines = list(map(complete, lines))
     changes = (Change(e.entry, e.amount, e.others) for e in lines if e.amount is not None)
     names = await name_transfers(Reads(transport), changes)
-    return [_hide_large_batch(replace(line, transfer_key=names.get(line.seq))) for line in lines]
+    return [_hide_large_batch(_add_transfer(line, names.get(line.seq, Named()))) for line in lines]
+
+
+def _add_transfer(line: StatementLine, named: Named) -> StatementLine:
+    return replace(line, transfer_key=named.key, hold=named.hold, payees=named.payees)
 
 
 def _hide_large_batch(line: StatementLine) -> StatementLine:

@@ -13,7 +13,14 @@ from typing import NamedTuple
 from ._consistency import LINEARIZABLE
 from ._reads import Reads
 from ._results import Entry
-from ._transfer_records import has_record_type, parse_applied_adds
+from ._transfer_parser import (
+    HoldAction,
+    get_action,
+    has_record_type,
+    list_payees,
+    parse_record,
+    place_adds,
+)
 
 
 class Change(NamedTuple):
@@ -24,19 +31,29 @@ class Change(NamedTuple):
     others: Iterable[Entry]
 
 
-async def name_transfers(reads: Reads, changes: Iterable[Change]) -> dict[int, str]:
-    """Return the key of each change's transfer, by the seq of the change.
+class Named(NamedTuple):
+    """What a line shows of its transfer."""
+
+    key: str | None = None
+    hold: HoldAction | None = None
+    payees: tuple[str, ...] = ()
+
+
+async def name_transfers(reads: Reads, changes: Iterable[Change]) -> dict[int, Named]:
+    """Return each change's transfer, by the seq of the change.
 
     `reads` fetches the records that are too large for a proof, and does not verify them.
     """
     nearest = [(change, record) for change in changes if (record := _find_record(change))]
     records = await _add_values(reads, {record.seq: record for _, record in nearest})
-    adds = {seq: parse_applied_adds(record) for seq, record in records.items()}
+    parsed = {seq: parse_record(record) for seq, record in records.items()}
+    adds = {seq: place_adds(record, seq) for seq, record in parsed.items()}
     names = {}
     for (entry, amount, _), record in nearest:
         add = adds[record.seq].get(entry.seq)
-        if add and (add.key, add.amount) == (entry.key, amount):
-            names[entry.seq] = record.key
+        stored = parsed[record.seq]
+        if stored and add and (add.key, add.amount) == (entry.key, amount):
+            names[entry.seq] = Named(record.key, get_action(stored), list_payees(stored))
     return names
 
 

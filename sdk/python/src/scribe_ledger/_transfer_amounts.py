@@ -19,7 +19,7 @@ from ._proofs.answer import MAX_INCLUDED
 from ._proofs.record import PUT, Record
 from ._results import Entry
 from ._shared_read import SharedRead
-from ._transfer_records import AddTerms, parse_applied_adds
+from ._transfer_parser import RecordedAdd, parse_applied_adds
 from ._transport import Transport
 
 
@@ -100,7 +100,7 @@ class Amounts:
 
 
 def _find_breach(
-    add: AddTerms, entry: Balance, before: int | None, *, was_absent: bool
+    add: RecordedAdd, entry: Balance, before: int | None, *, was_absent: bool
 ) -> str | None:
     """Return how a bound entry contradicts its add, if it does.
 

@@ -1,6 +1,8 @@
 """Reads the outcomes that earlier calls have recorded: step 4 of a transfer."""
 
+from collections.abc import Sequence
 from dataclasses import replace
+from itertools import chain
 
 from ._consistency import Consistency
 from ._errors import ScribeError, transfer_unknown
@@ -14,6 +16,7 @@ from ._transport import Transport
 
 # The result of a transfer, the error of reading its record, or None if it has no record.
 type Recorded = TransferResult | ScribeError | None
+type Versions = list[Entry | None]
 
 
 class Outcomes:
@@ -27,9 +30,25 @@ class Outcomes:
     async def read(
         self, requests: list[TransferRequest], outage: Outage
     ) -> dict[TransferRequest, Recorded]:
+        versions = await self._records.run([request.keys for request in requests], outage)
+        return await self.evaluate(requests, versions, outage)
+
+    async def read_keys(self, keys: list[bytes]) -> Versions:
+        """Return the live versions of keys, from one state."""
+        [found] = await self._records.run([keys], Outage())
+        if isinstance(found, ScribeError):
+            raise found
+        return found
+
+    async def evaluate(
+        self,
+        requests: list[TransferRequest],
+        versions: Sequence[Versions | ScribeError],
+        outage: Outage,
+    ) -> dict[TransferRequest, Recorded]:
+        """Like `read`, for a caller that has already read the keys of each request."""
         results: dict[TransferRequest, Recorded] = {}
         applied: list[tuple[TransferRequest, Entry, TransferResult]] = []
-        versions = await self._records.run(requests, outage)
         for request, found in zip(requests, versions, strict=True):
             if isinstance(found, ScribeError):
                 results[request] = found
@@ -53,12 +72,12 @@ class Outcomes:
         return results
 
     async def _read_records(
-        self, requests: list[TransferRequest], consistency: Consistency
-    ) -> list[list[Entry | None]]:
-        keys = list(dict.fromkeys(key for request in requests for key in request.keys))
+        self, wanted: list[list[bytes]], consistency: Consistency
+    ) -> list[Versions]:
+        keys = list(dict.fromkeys(chain.from_iterable(wanted)))
         entries, _ = await self._reads.get_many(keys, None, consistency)
         found = dict(zip(keys, entries, strict=True))
-        return [[found[key] for key in request.keys] for request in requests]
+        return [[found[key] for key in group] for group in wanted]
 
 
 def _compare(request: TransferRequest, record: Entry, data: Entry | None = None) -> TransferResult:
@@ -66,5 +85,11 @@ def _compare(request: TransferRequest, record: Entry, data: Entry | None = None)
         outcome, reason = request.compare(record, data)
     except ScribeError as error:
         return TransferResult("unknown", error=transfer_unknown(error))
-    existing = record if outcome == "conflict" and record.value is not None else None
-    return TransferResult(outcome, record.seq, record.proven, reason=reason, existing=existing)
+    if outcome == "conflict":
+        return to_conflict(record)
+    return TransferResult(outcome, record.seq, record.proven, reason=reason)
+
+
+def to_conflict(stored: Entry) -> TransferResult:
+    existing = None if stored.value is None else stored
+    return TransferResult("conflict", stored.seq, stored.proven, existing=existing)

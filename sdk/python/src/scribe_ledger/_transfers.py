@@ -23,6 +23,7 @@ from ._operations import Add, Operation
 from ._outage import Outage
 from ._results import DeclineReason, Receipt, TransferResult
 from ._transfer_outcomes import Outcomes
+from ._transfer_parser import VOIDED
 from ._transfer_records import TransferRequest
 from ._write_lists import ListedBatch, WriteLists
 
@@ -60,6 +61,13 @@ class Transfers:
             return [self._results.get(request, unknown) for request in self._indexes]
         return [self._results[request] for request in self._indexes]
 
+    async def run_one(self) -> TransferResult:
+        """Return the result of the only request, or raise its error."""
+        [result] = await self.run()
+        if result.error:
+            raise result.error
+        return result
+
     async def _run_rounds(self) -> None:
         for batches in self._split():
             await self._run_round(batches)
@@ -73,7 +81,9 @@ class Transfers:
         size = ListSize()
         records: set[bytes] = set()
         for request, *_ in self._by_key.values():
-            batch = self._lists.begin(request.build_batch(None))
+            batch = self._lists.begin(
+                request.build_batch(VOIDED if request.is_early_void else None)
+            )
             fits = size.can_add(len(batch.item), len(batch.ops))
             # An add must not take the key under which a decline is yet to be recorded.
             if batches and not (fits and records.isdisjoint(request.accounts)):
@@ -134,7 +144,7 @@ class Transfers:
                 self._accept_receipt(request, result)
             elif _is_record_taken(result):
                 recorded.append(request)
-            elif reason := _find_decline(result, batch.ops):
+            elif not request.is_closing and (reason := _find_decline(result, batch.ops)):
                 declines[request] = reason
             elif _may_be_applied(result):
                 self._fail(request, transfer_unknown(result))
@@ -148,7 +158,10 @@ class Transfers:
             cause = VerificationError("the adds of the transfer do not commit to this request")
             self._fail(request, transfer_unknown(cause))
             return
-        self._results[request] = TransferResult("applied", receipt.seq, receipt.proven, receipt)
+        result = TransferResult("applied", receipt.seq, receipt.proven, receipt)
+        if request.is_early_void:
+            result = TransferResult("declined", receipt.seq, receipt.proven, reason=VOIDED)
+        self._results[request] = result
 
     async def _read_outcomes(self, requests: list[TransferRequest]) -> None:
         """Step 5."""

@@ -13,7 +13,7 @@ import httpx
 from ._attempts import Attempts
 from ._balances import parse_balance
 from ._encoding import AsOf, decode_key, format_time, parse_time
-from ._errors import AddRejectedError, ProtocolError, ServerError, server_error
+from ._errors import AddRejectedError, ProtocolError, RuleViolatedError, ServerError, server_error
 from ._io import Exchange
 from ._proofs.record import SYSTEM_PRINCIPALS
 from ._results import Batch, Entry
@@ -212,7 +212,18 @@ def parse_failure(fields: dict[str, Any]) -> ServerError:
         error._rejection_age = age / 1e6
     if isinstance(error, AddRejectedError):
         error.balance = parse_balance(str(fields.get("balance")).encode(errors="replace"))
+    if isinstance(error, RuleViolatedError):
+        error.rule = str(fields.get("rule", ""))
+        error.key = _parse_problem_key(fields)
     return error
+
+
+def _parse_problem_key(fields: dict[str, Any]) -> str:
+    """Return the key that a problem names. A malformed one must not hide the rejection."""
+    try:
+        return decode_key(b64decode(fields["key_b64"]))
+    except _PARSE_ERRORS:
+        return str(fields.get("key", ""))
 
 
 def _encode_param(value: str | bytes | int | datetime) -> str:

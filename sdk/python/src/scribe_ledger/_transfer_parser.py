@@ -1,0 +1,217 @@
+"""The only parser of a transfer's record: see "The record" in docs/reference/format/transfer.md."""
+
+import re
+from dataclasses import dataclass, field
+from typing import Any, Literal
+
+from ._json_values import parse_strict_json
+from ._operations import INT128
+from ._results import DeclineReason, Entry
+from ._serializable import Serializable
+
+RECORD_TYPE = "application/json;kind=transfer"
+HELD_SUFFIX = "+held"
+MAX_TIMEOUT = 100 * 365 * 24 * 60 * 60
+VOIDED = DeclineReason("voided", "")
+
+_DECLINE_CODES = "bound_violated", "integer_overflow", "key_not_found"
+_SALT = re.compile(r"[0-9a-fA-F]{32}")
+_SHORTEST_INTEGER = re.compile(r"0|-?[1-9][0-9]{0,38}")
+
+type HoldAction = Literal["reserve", "capture", "void"]
+
+
+@dataclass(frozen=True, slots=True)
+class RecordedAdd(Serializable):
+    """An add, as the record of its transfer states it."""
+
+    key: str
+    amount: int
+    min: int | None = None
+    max: int | None = None
+    if_exists: bool = False
+
+    def can_leave(self, balance: int) -> bool:
+        """Report whether a balance is within the bounds."""
+        is_too_low = self.min is not None and balance < self.min
+        is_too_high = self.max is not None and balance > self.max
+        return not is_too_low and not is_too_high
+
+
+@dataclass(frozen=True, slots=True)
+class HoldStep(Serializable):
+    """Marks a record as a step of a hold. Only a reservation has a `timeout`, in seconds."""
+
+    action: HoldAction
+    timeout: int | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class TransferRecord(Serializable):
+    """A valid record. Only a decline has a `reason`, and only a step of a hold has `hold`.
+
+    An applied record has paid someone only if it has no `hold`, or if that is a capture.
+    """
+
+    outcome: Literal["applied", "declined"]
+    adds: tuple[RecordedAdd, ...]
+    hold: HoldStep | None = None
+    reason: DeclineReason | None = None
+    has_subject: bool = False
+    _data: Any = field(default=None, repr=False, compare=False)
+
+
+def parse_transfer_record(entry: Entry) -> TransferRecord | None:
+    """Return the record of a transfer or a hold, or None if the entry is anything else.
+
+    Raise ValueError if a record was read without its value.
+    """
+    if has_record_type(entry) and entry.value is None and not entry.deleted:
+        # A watcher that took this for a foreign value would miss a payment.
+        raise ValueError(f"entry {entry.seq} of {entry.key!r} was read without its value")
+    return parse_record(entry)
+
+
+def has_record_type(entry: Entry) -> bool:
+    """Report whether an entry has the content type of a record, which is never encrypted."""
+    return entry.content_type == RECORD_TYPE and not entry.subject_id
+
+
+def get_action(record: TransferRecord) -> HoldAction | None:
+    return record.hold.action if record.hold else None
+
+
+def is_early_void(record: TransferRecord) -> bool:
+    """Report whether a record declines a reservation that had not arrived when it was voided."""
+    return record.reason == VOIDED
+
+
+def list_payees(record: TransferRecord) -> tuple[str, ...]:
+    """Return the accounts that a capture pays. Other records have none."""
+    payments = record.adds[2:] if get_action(record) == "capture" else ()
+    return tuple(dict.fromkeys(add.key for add in payments if add.amount > 0))
+
+
+def parse_applied_adds(entry: Entry) -> dict[int, RecordedAdd]:
+    """Like `place_adds`, for a record that is not parsed yet."""
+    return place_adds(parse_record(entry), entry.seq)
+
+
+def place_adds(record: TransferRecord | None, seq: int) -> dict[int, RecordedAdd]:
+    """Return the adds of the record in the entry seq, by the seqs at which they belong.
+
+    A decline and a foreign value have none.
+    """
+    if not record or record.reason:
+        return {}
+    first = seq + (2 if record.has_subject else 1)  # The data has an entry of its own.
+    return dict(enumerate(record.adds, first))
+
+
+def parse_record(entry: Entry) -> TransferRecord | None:
+    """Return None for a foreign value."""
+    if not has_record_type(entry):
+        return None
+    try:
+        fields = _drop_nulls(parse_strict_json(entry.value or b""))
+        record = TransferRecord(
+            fields["outcome"],
+            _parse_adds(fields["adds"]),
+            _parse_hold(_drop_nulls(fields["hold"])) if "hold" in fields else None,
+            _parse_reason(_drop_nulls(fields["reason"])) if "reason" in fields else None,
+            _parse_flag(fields, "has_subject"),
+            fields.get("data"),
+        )
+        has_salt = bool(_SALT.fullmatch(fields["salt"]))
+    except ValueError, LookupError, TypeError:
+        return None
+    return record if has_salt and _is_consistent(record) else None
+
+
+def _is_consistent(record: TransferRecord) -> bool:
+    reason = record.reason
+    if record.outcome != ("declined" if reason else "applied"):
+        return False
+    if record.has_subject and record._data is not None:
+        return False
+    if is_early_void(record):
+        return record.hold == HoldStep("void") and not record.adds
+    if reason and all(add.key != reason.key for add in record.adds):
+        return False
+
+    if not record.hold:
+        return True
+    if record.hold.action == "reserve":
+        return _is_reservation(record.hold, record.adds)
+    # A declined closing would use up the only key under which the money can be released.
+    return not reason and _is_closing(record.hold, record.adds)
+
+
+def _is_reservation(hold: HoldStep, adds: tuple[RecordedAdd, ...]) -> bool:
+    if not 1 <= (hold.timeout or 0) <= MAX_TIMEOUT or len(adds) != 2:
+        return False
+    debit, held = adds
+    return debit.amount < 0 and held == RecordedAdd(debit.key + HELD_SUFFIX, -debit.amount)
+
+
+def _is_closing(hold: HoldStep, adds: tuple[RecordedAdd, ...]) -> bool:
+    if hold.timeout is not None or len(adds) < 2:
+        return False
+    held, payer, *payments = adds
+    return held.key == payer.key + HELD_SUFFIX and bool(payments) == (hold.action == "capture")
+
+
+def _drop_nulls(fields: Any) -> dict[str, Any]:
+    """In a record, a field that is null counts as omitted."""
+    if not isinstance(fields, dict):
+        raise TypeError("expected an object")
+    return {name: value for name, value in fields.items() if value is not None}
+
+
+def _parse_hold(fields: dict[str, Any]) -> HoldStep:
+    if fields["action"] not in ("reserve", "capture", "void"):
+        raise ValueError("unknown action")
+    timeout = _parse_number(fields["timeout"]) if "timeout" in fields else None
+    return HoldStep(fields["action"], timeout)
+
+
+def _parse_adds(listed: Any) -> tuple[RecordedAdd, ...]:
+    if not isinstance(listed, list):
+        raise TypeError("the adds are not an array")
+    return tuple(_parse_add(_drop_nulls(add)) for add in listed)
+
+
+def _parse_add(fields: dict[str, Any]) -> RecordedAdd:
+    key, amount = _parse_key(fields), _parse_number(fields["amount"])
+    least = _parse_number(fields["min"]) if "min" in fields else None
+    most = _parse_number(fields["max"]) if "max" in fields else None
+    return RecordedAdd(key, amount, least, most, _parse_flag(fields, "if_exists"))
+
+
+def _parse_reason(fields: dict[str, Any]) -> DeclineReason:
+    balance = _parse_number(fields["balance"]) if "balance" in fields else None
+    if fields["code"] == "voided":
+        return VOIDED
+    if fields["code"] not in _DECLINE_CODES:
+        raise ValueError("unknown reason")
+    return DeclineReason(fields["code"], _parse_key(fields), balance)
+
+
+def _parse_key(fields: dict[str, Any]) -> str:
+    key = fields["key"]
+    if not isinstance(key, str):
+        raise TypeError("a key is not a string")
+    return key
+
+
+def _parse_number(text: str) -> int:
+    if not _SHORTEST_INTEGER.fullmatch(text) or int(text) not in INT128:
+        raise ValueError("a number is not a 128-bit integer in its shortest form")
+    return int(text)
+
+
+def _parse_flag(fields: dict[str, Any], name: str) -> bool:
+    flag = fields.get(name, False)
+    if not isinstance(flag, bool):
+        raise TypeError(f"{name} is not a boolean")
+    return flag
