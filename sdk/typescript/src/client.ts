@@ -103,6 +103,7 @@ import {
 import { type TransactOptions, type TransactResult, transact } from "./transact.js";
 import type { Transaction } from "./transaction.js";
 import { Transfers } from "./transfer/call.js";
+import type { ReserveOptions } from "./transfer/holds.js";
 import type { Transfer, TransferAdd, TransferOptions } from "./transfer/request.js";
 import type { TransferResult } from "./transfer/result.js";
 import { flushWriters } from "./unflushed.js";
@@ -440,6 +441,38 @@ export class Client extends Closable {
     options: CallOptions = {},
   ): Promise<TransferResult[]> {
     return this.#transfers.runMany(transfers, options);
+  }
+
+  /**
+   * Holds the amount of a debit, so that its account cannot spend it. This is a transfer from the
+   * account to its key followed by `+held`, and needs account rules. If `void` came first, the
+   * result is "declined".
+   */
+  reserve(key: Data, debit: TransferAdd, options: ReserveOptions): Promise<TransferResult> {
+    return this.#transfers.reserve(key, debit, options);
+  }
+
+  /**
+   * Pays `adds` from the hold that was reserved under `key`, and returns the rest to its payer. The
+   * result is "conflict" if the hold was declined, voided or captured with other content. A capture
+   * is never declined: HoldNotFoundError, HoldExceededError and the rejection of an add append
+   * nothing, and leave the hold as it is.
+   */
+  capture(
+    key: Data,
+    adds: readonly TransferAdd[],
+    options: TransferOptions = {},
+  ): Promise<TransferResult> {
+    return this.#transfers.capture(key, adds, options);
+  }
+
+  /**
+   * Returns the whole hold that was reserved under `key` to its payer. The result is "conflict" if
+   * the hold was captured. It is "declined" if the reservation was declined or has not arrived; then
+   * no reservation under `key` will ever hold money.
+   */
+  void(key: Data, options: CallOptions = {}): Promise<TransferResult> {
+    return this.#transfers.void(key, options);
   }
 
   /**

@@ -29,6 +29,7 @@ export interface Problem {
   retryAfterMs?: number;
   key?: Uint8Array;
   balance?: bigint;
+  rule?: string;
   /** How often the idempotency key was rejected and, with `attempt_cancelled`, how long ago. */
   rejections?: { count: number; ageMs: number };
   /** Set if the node may have forgotten the idempotency key of a resend. */
@@ -103,6 +104,32 @@ export class AddRejectedError extends ServerError {
     this.key = new TextDecoder().decode(this.keyBytes);
     this.balance = problem.balance;
   }
+}
+
+/** A write breaks an account rule. Nothing was appended, not even a decline. */
+export class RuleViolatedError extends ServerError {
+  override name = "RuleViolatedError";
+  /** The name of the rule, such as `minimum`. */
+  readonly rule: string;
+  readonly key: string;
+  readonly keyBytes: Uint8Array;
+
+  constructor(message: string, problem: Problem) {
+    super(message, problem);
+    this.rule = problem.rule ?? "";
+    this.keyBytes = problem.key ?? new Uint8Array();
+    this.key = new TextDecoder().decode(this.keyBytes);
+  }
+}
+
+/** A capture has found no reservation. Nothing was appended, so repeat the call later. */
+export class HoldNotFoundError extends ScribeError {
+  override name = "HoldNotFoundError";
+}
+
+/** A capture takes more than was reserved. Nothing was appended, and the hold stays open. */
+export class HoldExceededError extends ScribeError {
+  override name = "HoldExceededError";
 }
 
 /** The access key is missing, unknown, expired or revoked. */

@@ -15,6 +15,7 @@ export { evidenceHtml } from "./evidence/html.js";
 export { trustStorage } from "./proven/store.js";
 export { NotErasedError, checkErasureReceipt } from "./subjects.js";
 export { tracePath } from "./trace.js";
+export { parseTransferRecord } from "./transfer/parse.js";
 export {
   AddRejectedError,
   ClientTooOldError,
@@ -23,6 +24,8 @@ export {
   ErasedError,
   ForbiddenError,
   ForkError,
+  HoldExceededError,
+  HoldNotFoundError,
   IncompleteError,
   InconclusiveError,
   InvalidArgumentError,
@@ -31,6 +34,7 @@ export {
   OutcomeUnknownError,
   ProtocolError,
   RollbackError,
+  RuleViolatedError,
   ScribeError,
   ServerError,
   StaleError,
@@ -111,7 +115,8 @@ export type {
 export type { Path, PathInput } from "./trace.js";
 export type { TransactOptions, TransactResult } from "./transact.js";
 export type { Transaction } from "./transaction.js";
-export type { DeclineReason } from "./transfer/parse.js";
+export type { ReserveOptions } from "./transfer/holds.js";
+export type { DeclineReason, HoldStep, TransferRecord } from "./transfer/parse.js";
 export type { Transfer, TransferAdd, TransferOptions } from "./transfer/request.js";
 export type { TransferResult } from "./transfer/result.js";
 export type { Confirmation } from "./verify/audit.js";

@@ -16,7 +16,7 @@ import { failProof } from "./proven/failure.js";
 import type { Using } from "./proven/prover.js";
 import { requireReached } from "./proven/reached.js";
 import { PlainReader, type Reader } from "./reader.js";
-import { type Line, type Shown, findTransfers } from "./transfer/lines.js";
+import { type Line, type LineTransfer, type Shown, findTransfers } from "./transfer/lines.js";
 import { envelopeOf } from "./verify/envelope.js";
 import { verifyStatus } from "./verify/erasure.js";
 import { isExpiry } from "./verify/expiry.js";
@@ -35,7 +35,7 @@ export interface StatementOptions extends Omit<FilterOptions, "filter" | "op" | 
 }
 
 /** One change of a balance. An absent or deleted key counts as 0. */
-export interface StatementLine {
+export interface StatementLine extends LineTransfer {
   seq: bigint;
   time: string;
   /** The difference from the preceding balance. Undefined if either value is not an integer. */
@@ -44,12 +44,6 @@ export interface StatementLine {
   balance?: bigint;
   /** The version of the account. */
   entry: Entry;
-  /**
-   * The key of the applied transfer whose record has this line's account and amount at this place, if
-   * the caller may read that record. In a batch of more than 100 entries, it is set only if the
-   * record is the first entry, as that of a payout is.
-   */
-  transferKey?: string;
   /** The other entries of `entry.batch` that the caller may read, with their values. */
   others: Entry[];
   /**
@@ -134,12 +128,12 @@ async function toLines(source: Source, page: Change[], context: Context): Promis
     return { seq: record.seq, key: record.key, amount, shown };
   });
   const plain = new PlainReader(source.transport);
-  const transferKeys = await findTransfers(
+  const transfers = await findTransfers(
     lines,
     async (keys, seq) => (await plain.fetchMany(keys, { seq }, context)).listed,
   );
   return page.map(([own], i) => {
-    const [{ batch }, { amount, shown }, transferKey] = [own, lines[i], transferKeys[i]];
+    const [{ batch }, { amount, shown }] = [own, lines[i]];
     const entry = new Entry(own);
     const others = batch && batch.count <= MAX_BATCH ? shown : [];
     return serializable({
@@ -148,7 +142,7 @@ async function toLines(source: Source, page: Change[], context: Context): Promis
       amount,
       balance: toBalance(own),
       entry,
-      ...(transferKey !== undefined && { transferKey }),
+      ...transfers[i],
       others: others.map((other) => new Entry({ ...other, batch })),
       incomplete:
         (batch?.count ?? 0) > (found ? MAX_BATCH : 1) ||

@@ -142,7 +142,9 @@ test.each(loadVectors<TransferVector>("statement_transfers"))("vector: $name", a
   const shown = entries.filter(({ record }) => wanted.includes(record.seq)) as Shown[];
   const amount = v.line.amount === null ? undefined : BigInt(v.line.amount);
   const line = { seq, key: toByteString(v.line.key), amount, shown };
-  expect(await findTransfers([line], () => expect.unreachable())).toEqual([v.want ?? undefined]);
+  expect(await findTransfers([line], () => expect.unreachable())).toEqual([
+    v.want ? { transferKey: v.want } : undefined,
+  ]);
 });
 
 describe("large payouts", () => {

@@ -9,6 +9,7 @@ import {
   ConditionFailedError,
   type Fetch,
   ForbiddenError,
+  type HoldStep,
   InvalidArgumentError,
   OutcomeUnknownError,
   type Transfer,
@@ -18,6 +19,8 @@ import {
   VerificationError,
 } from "scribe-ledger";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
+import { evaluateRecord, toApplyingBatch, toDecliningBatch } from "../dist/transfer/record.js";
+import { parseFields } from "../dist/transfer/request.js";
 import { Ledger, collect, jsonOnly, loadVectors, problemOf } from "./harness.js";
 
 const ledger = new Ledger().withErasure();
@@ -113,25 +116,60 @@ interface RecordVector {
   request: {
     adds: { key: string; amount: string; min?: string; max?: string; if_exists?: boolean }[];
     data: string;
+    hold?: { action: HoldStep["action"]; timeout?: string };
   };
+  is_written?: boolean;
   content_type: string;
   record: string;
   want: string;
   reason?: object;
 }
 
-test.each(loadVectors<RecordVector>("transfers"))("vector: $name", async (vector) => {
-  const { seq } = await admin.put(id, vector.record, { contentType: vector.content_type });
-  await admin.put(ann, vector.request.data);
-  const data = (await admin.get(ann))?.json({ bigint: true });
-  const adds = vector.request.adds.map(({ key, amount, min, max, if_exists }) => ({
+function toAdds({ request }: RecordVector): TransferAdd[] {
+  return request.adds.map(({ key, amount, min, max, if_exists }) => ({
     key,
     amount: BigInt(amount),
     ...(min && { min: BigInt(min) }),
     ...(max && { max: BigInt(max) }),
     ifExists: if_exists,
   }));
-  const result = await admin.transfer(id, adds, { data });
+}
+
+// A node stores the record of a hold only as a step of a real hold, so those vectors need no node.
+const recordVectors = loadVectors<RecordVector>("transfers");
+const ofHolds = recordVectors.filter((v) => v.request.hold ?? v.record.includes('"hold":{'));
+const others = recordVectors.filter((v) => !ofHolds.includes(v));
+
+test.each(ofHolds)("vector: $name", (vector) => {
+  const { hold, data } = vector.request;
+  const request = parseFields({ key: "t", adds: toAdds(vector), data: JSON.parse(data) });
+  request.hold = hold && {
+    action: hold.action,
+    timeoutMs: Number(hold.timeout) * 1000 || undefined,
+  };
+  const value = new TextEncoder().encode(vector.record);
+  const stored = { contentType: vector.content_type, value };
+  const verdict = evaluateRecord(request, stored as never);
+  expect(verdict.outcome).toBe(vector.want);
+  const reason = verdict.outcome === "declined" ? verdict.reason : undefined;
+  const shown = reason && {
+    ...reason,
+    key: reason.key || undefined,
+    balance: reason.balance?.toString(),
+  };
+  expect(shown).toEqual(vector.reason);
+  if (!vector.is_written) return;
+
+  const [put] = reason ? toDecliningBatch(request, reason) : toApplyingBatch(request);
+  const dropSalt = (text: string) => text.replace(/"salt":"\w+"/, "");
+  expect(dropSalt(Buffer.from(put.value).toString())).toBe(dropSalt(vector.record));
+});
+
+test.each(others)("vector: $name", async (vector) => {
+  const { seq } = await admin.put(id, vector.record, { contentType: vector.content_type });
+  await admin.put(ann, vector.request.data);
+  const data = (await admin.get(ann))?.json({ bigint: true });
+  const result = await admin.transfer(id, toAdds(vector), { data });
   expect(result).toMatchObject({ outcome: vector.want, seq });
   expect(JSON.parse(JSON.stringify(result))).toEqual(
     expect.objectContaining(vector.reason ? { reason: vector.reason } : { seq: String(seq) }),

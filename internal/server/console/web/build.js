@@ -34,7 +34,7 @@ const UNUSED_METHODS =
   "dropIndex erase hold release describeSubject audited createTenant tenant tenants closeTenant " +
   "issueAccessKey revokeAccessKey subjectRecords acceptLoss erasureReceipt putJson watchBatches " +
   "getStream #writeBatch #subjects transfer transferMany #transfers holdTenant " +
-  "releaseTenant setRetention expire resumeExpiry subjects";
+  "releaseTenant setRetention expire resumeExpiry subjects reserve capture void";
 // The console never reaches these methods of the SDK's other classes.
 const UNUSED_HELPERS = {
   reader: "getStream openValue oldestFirst",

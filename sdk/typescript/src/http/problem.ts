@@ -8,6 +8,7 @@ import {
   ConditionFailedError,
   ForbiddenError,
   type Problem,
+  RuleViolatedError,
   ServerError,
   UnauthenticatedError,
   UnprovableError,
@@ -76,6 +77,7 @@ export function errorOfProblem(
     opIndex: opIndex === undefined ? undefined : Number(opIndex),
     key: fields.hasBytes("key") ? fields.bytes("key") : undefined,
     balance: fields.has("balance") ? parseBalance(fields.string("balance")) : undefined,
+    rule: fields.has("rule") ? fields.string("rule") : undefined,
     rejections: count === undefined ? undefined : { count: Number(count), ageMs },
     isForgotten: isLedgers && fields.has("forgotten") && fields.boolean("forgotten"),
   });
@@ -145,9 +147,13 @@ function newServerError(detail: string, problem: Problem): ServerError {
   // A proxy's error page may echo the request, including the access key.
   const message = `${problem.status} ${problem.code}`.trim().concat(": ", detail);
   const safe = message.replace(/scribe_[a-z2-7]{16,}/gi, "[key]").replace(/[\s\p{Cc}]+/gu, " ");
+  const Class = classOf(problem);
+  return serializable(new Class(safe.slice(0, 1000).trim(), problem));
+}
+
+function classOf({ status, code }: Problem): typeof ServerError {
+  if (ADD_REJECTIONS.some((known) => known === code)) return AddRejectedError;
+  if (code === "rule_violated") return RuleViolatedError;
   const classes = { 401: UnauthenticatedError, 403: ForbiddenError, 412: ConditionFailedError };
-  const Class = ADD_REJECTIONS.some((code) => code === problem.code)
-    ? AddRejectedError
-    : (classes as Partial<Record<number, typeof ServerError>>)[problem.status];
-  return serializable(new (Class ?? ServerError)(safe.slice(0, 1000).trim(), problem));
+  return (classes as Partial<Record<number, typeof ServerError>>)[status] ?? ServerError;
 }

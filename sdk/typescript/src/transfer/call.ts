@@ -1,11 +1,12 @@
-// The calls `transfer` and `transferMany`.
+// The calls `transfer`, `transferMany`, `reserve`, `capture` and `void`.
 
 import type { CallOptions } from "../base/async.js";
 import type { Data } from "../base/bytes.js";
 import { InvalidArgumentError, checkArgument, isControlFlow } from "../errors.js";
 import { checkArray, checkOptions } from "../options.js";
 import { Failures } from "./failures.js";
-import type { Settled, TransferLedger } from "./ledger.js";
+import { type ReserveOptions, closeHold, parseClosing, parseReservation } from "./holds.js";
+import type { TransferLedger } from "./ledger.js";
 import {
   type Transfer,
   type TransferAdd,
@@ -14,7 +15,7 @@ import {
   parseTransfer,
 } from "./request.js";
 import { type Decided, type TransferResult, toResult, toUnknown } from "./result.js";
-import { Rounds } from "./rounds.js";
+import { Rounds, submit } from "./rounds.js";
 import { Combiners, Sender } from "./sender.js";
 
 const MAX_TRANSFERS = 10_000;
@@ -38,10 +39,31 @@ export class Transfers {
     checkOptions(options, ["data", "subject", "signal"]);
     const { signal, ...content } = options;
     const request = parseTransfer({ key, adds, ...content });
-    const combiners = request.erasable ? this.erasable : this.plain;
-    const [settled] = await this.run([request], signal, combiners);
-    if ("error" in settled) throw settled.error;
-    return toResult(settled.value);
+    return this.runSingle(request, signal, (sender) => submit(sender, request));
+  }
+
+  async reserve(key: Data, debit: TransferAdd, options: ReserveOptions): Promise<TransferResult> {
+    checkOptions(options, ["timeoutMs", "data", "subject", "signal"]);
+    const { signal, timeoutMs, ...content } = options;
+    const request = parseReservation(key, debit, timeoutMs, content);
+    return this.runSingle(request, signal, (sender) => submit(sender, request));
+  }
+
+  async capture(
+    key: Data,
+    adds: readonly TransferAdd[],
+    options: TransferOptions,
+  ): Promise<TransferResult> {
+    checkOptions(options, ["data", "subject", "signal"]);
+    const { signal, ...content } = options;
+    const closing = parseClosing("capture", key, adds, content);
+    return this.runSingle(closing.request, signal, (sender) => closeHold(sender, closing));
+  }
+
+  async void(key: Data, options: CallOptions): Promise<TransferResult> {
+    checkOptions(options, ["signal"]);
+    const closing = parseClosing("void", key, [], {});
+    return this.runSingle(closing.request, options.signal, (sender) => closeHold(sender, closing));
   }
 
   async runMany(transfers: readonly Transfer[], options: CallOptions): Promise<TransferResult[]> {
@@ -56,7 +78,9 @@ export class Transfers {
         throw new InvalidArgumentError(`transfer ${i}: ${error.message}`);
       }
     });
-    const results = await this.run(requests, options.signal);
+    const results = await this.withSender(options.signal, undefined, (sender) =>
+      new Rounds(sender).run(requests),
+    );
     for (const settled of results) {
       if ("error" in settled && isControlFlow(settled.error)) throw settled.error;
     }
@@ -65,14 +89,24 @@ export class Transfers {
     );
   }
 
-  private async run(
-    requests: TransferRequest[],
+  /** Runs a call that can share its requests with concurrent ones. */
+  private async runSingle(
+    { erasable }: TransferRequest,
     signal: AbortSignal | undefined,
-    combiners?: Combiners,
-  ): Promise<Settled<Decided>[]> {
+    decide: (sender: Sender) => Promise<Decided>,
+  ): Promise<TransferResult> {
+    const combiners = erasable ? this.erasable : this.plain;
+    return toResult(await this.withSender(signal, combiners, decide));
+  }
+
+  private async withSender<T>(
+    signal: AbortSignal | undefined,
+    combiners: Combiners | undefined,
+    run: (sender: Sender) => Promise<T>,
+  ): Promise<T> {
     const failures = new Failures(this.ledger.transport, signal);
     try {
-      return await new Rounds(new Sender(this.ledger, failures, combiners)).run(requests);
+      return await run(new Sender(this.ledger, failures, combiners));
     } finally {
       failures.close();
     }

@@ -13,5 +13,11 @@ export interface TransferLedger {
 /** The result of one batch or read, which fails independently of the others. */
 export type Settled<T> = { value: T } | { error: unknown };
 
+/** Returns the value of a result, or throws its error. */
+export function unwrap<T>(settled: Settled<T>): T {
+  if ("error" in settled) throw settled.error;
+  return settled.value;
+}
+
 /** Reads something for several transfers from a client's `source`, and returns a result for each. */
 export type SharedRead<S, T, R> = (source: S, items: T[], context: Context) => Promise<R[]>;

@@ -8,7 +8,13 @@ import { type ByteString, toByteString, toText } from "../base/bytes.js";
 import { sha256 } from "../base/sha256.js";
 import type { Listed } from "../entry.js";
 import type { LedgerRecord } from "../verify/record.js";
-import { RECORD_TYPE, firstAddSeq, parseRecord } from "./parse.js";
+import {
+  type HoldStep,
+  RECORD_TYPE,
+  type TransferRecord,
+  firstAddSeq,
+  parseRecord,
+} from "./parse.js";
 
 /** An entry whose record came with a proof. */
 export type Shown = Listed & { record: LedgerRecord };
@@ -24,11 +30,25 @@ export interface Line {
 /** Returns the unverified versions of some of the first keys, as of a seq. */
 export type ReadValues = (keys: ByteString[], seq: bigint) => Promise<(Listed | null)[]>;
 
-/** Returns the key of each line's transfer, if it has one. The lines are newest first. */
+/** What a line shows of its transfer. */
+export interface LineTransfer {
+  /**
+   * The key of the applied transfer whose record has this line's account and amount at this place, if
+   * the caller may read that record. In a batch of more than 100 entries, it is set only if the
+   * record is the first entry, as that of a payout is.
+   */
+  transferKey?: string;
+  /** Set if that transfer is a step of a hold. */
+  hold?: HoldStep["action"];
+  /** The accounts that a capture pays. */
+  payees?: string[];
+}
+
+/** Returns each line's transfer, if it has one. The lines are newest first. */
 export async function findTransfers(
   lines: Line[],
   read: ReadValues,
-): Promise<(string | undefined)[]> {
+): Promise<(LineTransfer | undefined)[]> {
   const candidates = lines.map(findCandidate);
   const distinct = new Set(candidates.filter((entry) => entry !== undefined));
   const values = await readValues([...distinct], read);
@@ -40,8 +60,15 @@ export async function findTransfers(
     const place = seq - firstAddSeq(record, entry.record.seq);
     const add = place < 0n ? undefined : record.adds.at(Number(place));
     const isClaimed = add && toByteString(add.key) === key && add.amount === amount;
-    return isClaimed ? toText(entry.record.key) : undefined;
+    return isClaimed ? describe(toText(entry.record.key), record) : undefined;
   });
+}
+
+function describe(transferKey: string, { hold, adds }: TransferRecord): LineTransfer {
+  if (!hold) return { transferKey };
+  if (hold.action !== "capture") return { transferKey, hold: hold.action };
+  const credits = adds.slice(2).filter(({ amount }) => amount > 0n);
+  return { transferKey, hold: hold.action, payees: [...new Set(credits.map(({ key }) => key))] };
 }
 
 /** Returns the last entry before a line that has the type of a record. An encrypted one does not. */

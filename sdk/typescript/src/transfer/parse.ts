@@ -2,23 +2,39 @@
 
 import { balanceOf } from "../balance.js";
 import { toExactText } from "../base/bytes.js";
+import { serializable } from "../base/serialize.js";
+import type { Entry } from "../entry.js";
+import { checkArgument } from "../errors.js";
 import type { RequestedAdd } from "./request.js";
 
 export const RECORD_TYPE = "application/json;kind=transfer";
-const DECLINE_CODES = ["bound_violated", "integer_overflow", "key_not_found"] as const;
+export const HELD_SUFFIX = "+held";
+export const MAX_TIMEOUT_MS = 100 * 365 * 24 * 60 * 60 * 1000;
+const DECLINE_CODES = ["bound_violated", "integer_overflow", "key_not_found", "voided"] as const;
+const HOLD_ACTIONS = ["reserve", "capture", "void"] as const;
 const SALT = /^[0-9a-f]{32}$/i;
 
-/** Why a transfer was declined. */
+/** Why a transfer was declined. With `voided`, a hold was voided before its reservation arrived. */
 export interface DeclineReason {
   code: (typeof DECLINE_CODES)[number];
-  /** The key of the add that failed. */
+  /** The key of the add that failed. It is empty with `voided`. */
   key: string;
   /** The balance before that add, if there was one. */
   balance?: bigint;
 }
 
-/** A valid record. */
+/** Marks a record as a step of a hold. */
+export interface HoldStep {
+  action: (typeof HOLD_ACTIONS)[number];
+  /** Only a reservation has it. It is a whole number of seconds. */
+  timeoutMs?: number;
+}
+
+/** A valid record. An applied one has paid someone only if it has no `hold`, or if that is a capture. */
 export interface TransferRecord {
+  outcome: "applied" | "declined";
+  /** Undefined for an ordinary transfer. */
+  hold?: HoldStep;
   /** They are in the order of their entries. */
   adds: RequestedAdd[];
   /** Undefined if the transfer was applied. */
@@ -27,6 +43,27 @@ export interface TransferRecord {
 }
 
 type Members = Partial<Record<string, unknown>>;
+
+/**
+ * Returns the record of a transfer or a hold, or undefined if the entry is anything else. It throws
+ * if a record was read without its value.
+ */
+export function parseTransferRecord(entry: Entry): TransferRecord | undefined {
+  if (entry.contentType !== RECORD_TYPE || entry.subjectId) return undefined;
+  // A watcher that took this for a foreign value would miss a payment.
+  checkArgument(entry.value !== undefined, `entry ${entry.seq} was read without its value`);
+  return serializable(parseRecord(entry.value));
+}
+
+/** Returns the record in an entry, or undefined for a foreign value. */
+export function parseEntry({ contentType, subjectId, value }: Entry): TransferRecord | undefined {
+  return contentType === RECORD_TYPE && !subjectId ? parseRecord(value) : undefined;
+}
+
+/** Reports whether a record declines a reservation that had not arrived when it was voided. */
+export function isEarlyVoid({ reason }: TransferRecord): boolean {
+  return reason?.code === "voided";
+}
 
 /** Returns the record in a value with RECORD_TYPE and no subject, or undefined for a foreign value. */
 export function parseRecord(value: Uint8Array | undefined): TransferRecord | undefined {
@@ -54,9 +91,49 @@ function toRecord(json: unknown): TransferRecord {
   const reason = isOmitted(fields.reason) ? undefined : toReason(fields.reason);
   checkRule(SALT.test(toString(fields.salt)));
   checkRule(!hasSubject || isOmitted(fields.data));
-  checkRule(fields.outcome === (reason ? "declined" : "applied"));
+  const outcome = reason ? "declined" : "applied";
+  checkRule(fields.outcome === outcome);
+
+  const hold = isOmitted(fields.hold) ? undefined : toHold(fields.hold);
+  const record: TransferRecord = { outcome, hold, adds, reason, hasSubject };
+  if (isEarlyVoid(record)) {
+    checkRule(hold?.action === "void" && adds.length === 0);
+    return record;
+  }
   checkRule(!reason || adds.some((add) => add.key === reason.key));
-  return { adds, reason, hasSubject };
+  if (hold?.action === "reserve") checkReservation(record);
+  else if (hold) checkClosing(record);
+  return record;
+}
+
+function checkReservation({ adds }: TransferRecord): void {
+  checkRule(adds.length === 2);
+  const [debit, held] = adds;
+  checkRule(debit.amount < 0n && held.amount === -debit.amount);
+  checkRule(held.key === debit.key + HELD_SUFFIX);
+  checkRule(held.min === undefined && held.max === undefined && !held.ifExists);
+}
+
+function checkClosing({ hold, adds, reason }: TransferRecord): void {
+  // A declined closing would use up the only key under which the money can be released.
+  checkRule(!reason);
+  checkRule(adds.length >= 2 && adds[0].key === adds[1].key + HELD_SUFFIX);
+  const hasPayments = adds.length > 2;
+  checkRule(hasPayments === (hold?.action === "capture"));
+}
+
+function toHold(json: unknown): HoldStep {
+  const fields = toMembers(json);
+  const action = HOLD_ACTIONS.find((known) => known === fields.action);
+  checkRule(action);
+  const seconds = toInteger(fields.timeout);
+  if (action !== "reserve") {
+    checkRule(seconds === undefined);
+    return { action };
+  }
+  const timeoutMs = Number(seconds ?? 0) * 1000;
+  checkRule(timeoutMs > 0 && timeoutMs <= MAX_TIMEOUT_MS);
+  return { action, timeoutMs };
 }
 
 function toAdd(json: unknown): RequestedAdd {
@@ -71,6 +148,7 @@ function toReason(json: unknown): DeclineReason {
   const code = DECLINE_CODES.find((known) => known === fields.code);
   checkRule(code);
   const balance = toInteger(fields.balance);
+  if (code === "voided") return { code, key: "" };
   return { code, key: toString(fields.key), ...(balance !== undefined && { balance }) };
 }
 

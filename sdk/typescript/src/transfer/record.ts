@@ -8,8 +8,15 @@ import { type Entry, checkReadable } from "../entry.js";
 import { JSON_TYPE, type Operation, newOperation } from "../operation.js";
 import { randomKey } from "../writes.js";
 import { parseStoredJson } from "./deep.js";
-import { type DeclineReason, RECORD_TYPE, type TransferRecord, parseRecord } from "./parse.js";
-import type { RequestedAdd, TransferRequest } from "./request.js";
+import {
+  type DeclineReason,
+  RECORD_TYPE,
+  type HoldStep,
+  type TransferRecord,
+  isEarlyVoid,
+  parseEntry,
+} from "./parse.js";
+import { type RequestedAdd, type TransferRequest, findOwnDecline } from "./request.js";
 
 /** What a stored value means for a request. */
 export type Verdict =
@@ -25,7 +32,7 @@ export function toApplyingBatch(request: TransferRequest): Operation[] {
     ...newOperation("add", toKey(key), "", { ifExists }),
     addition,
   }));
-  return [...toPuts(request), ...adds];
+  return [...toPuts(request, findOwnDecline(request)), ...adds];
 }
 
 /** Returns the batch that records a decline. The record is first. */
@@ -33,16 +40,21 @@ export function toDecliningBatch(request: TransferRequest, reason: DeclineReason
   return toPuts(request, reason);
 }
 
-function toPuts({ key, adds, data, erasable }: TransferRequest, reason?: DeclineReason) {
+function toPuts({ key, adds, hold, data, erasable }: TransferRequest, reason?: DeclineReason) {
   const fields = JSON.stringify({
     outcome: reason ? "declined" : "applied",
+    hold: hold && encodeHold(hold),
     adds: adds.map(encodeAdd),
-    reason: reason && { code: reason.code, key: reason.key, balance: reason.balance?.toString() },
+    reason: reason && {
+      code: reason.code,
+      key: reason.key || undefined,
+      balance: reason.balance?.toString(),
+    },
     has_subject: erasable && true,
-    salt: randomKey(),
   });
   const hasData = !erasable && data !== "null";
-  const value = hasData ? `${fields.slice(0, -1)},"data":${data}}` : fields;
+  const dataField = hasData ? `,"data":${data}` : "";
+  const value = `${fields.slice(0, -1)}${dataField},"salt":"${randomKey()}"}`;
   const options = { contentType: RECORD_TYPE, ifAbsent: true, noSubject: true };
   const record = newOperation("put", key, value, options);
   if (!erasable) return [record];
@@ -53,6 +65,10 @@ function toPuts({ key, adds, data, erasable }: TransferRequest, reason?: Decline
 /** The wrapper keeps a field of the data from being taken for a field of a record. */
 function wrapData(data: string): string {
   return `{"data":${data}}`;
+}
+
+function encodeHold({ action, timeoutMs }: HoldStep) {
+  return { action, timeout: timeoutMs && String(timeoutMs / 1000) };
 }
 
 function encodeAdd({ key, amount, min, max, ifExists }: RequestedAdd) {
@@ -74,13 +90,20 @@ export function evaluateRecord(
   stored: Entry,
   dataEntry?: Entry,
 ): Verdict {
-  if (stored.contentType !== RECORD_TYPE || stored.subjectId) return CONFLICT;
-  const record = parseRecord(stored.value);
-  const isSame =
-    record &&
-    hasSameAdds(record, request) &&
-    record.hasSubject === !!request.erasable &&
-    hasSameData(request, stored, dataEntry);
+  const record = parseEntry(stored);
+  if (!record) return CONFLICT;
+
+  const action = request.hold?.action;
+  const isVoidedReservation = action === "reserve" && isEarlyVoid(record);
+  const hasSameTerms =
+    action === record.hold?.action &&
+    request.hold?.timeoutMs === record.hold?.timeoutMs &&
+    hasSameAdds(record, request);
+  // An expiry is a void with data, and must count as the same void.
+  const isSameData = () =>
+    action === "void" ||
+    (record.hasSubject === !!request.erasable && hasSameData(request, stored, dataEntry));
+  const isSame = isVoidedReservation || (hasSameTerms && isSameData());
   if (!isSame) return CONFLICT;
   const { reason } = record;
   return reason ? { outcome: "declined", reason } : { outcome: "applied_before", record };

@@ -8,6 +8,7 @@ import { toKey } from "../base/keyrange.js";
 import { InvalidArgumentError, checkArgument } from "../errors.js";
 import { checkSubject, stringify } from "../operation.js";
 import { checkArray, checkOptions } from "../options.js";
+import type { DeclineReason, HoldStep } from "./parse.js";
 
 const DATA_SUFFIX = "/data";
 const TOO_DEEP = "a transfer's data is nested too deeply";
@@ -46,6 +47,7 @@ export interface RequestedAdd extends Addition {
 export interface TransferRequest {
   key: ByteString;
   adds: RequestedAdd[];
+  hold?: HoldStep;
   /** The data as JSON. */
   data: string;
   /** The subject, and the key of the entry that has the data. */
@@ -53,14 +55,34 @@ export interface TransferRequest {
 }
 
 export function parseTransfer(transfer: Transfer): TransferRequest {
+  const request = parseFields(transfer);
+  checkArgument(request.adds.length >= 2, "a transfer needs at least two adds");
+  const sum = sumOf(request.adds);
+  checkArgument(sum === 0n, `the amounts of a transfer must sum to 0, but sum to ${sum}`);
+  return request;
+}
+
+export function sumOf(adds: RequestedAdd[]): bigint {
+  return adds.reduce((total, add) => total + add.amount, 0n);
+}
+
+/** Reports whether a request is a capture or a void, for which a rejected add is no decline. */
+export function isClosing({ hold }: TransferRequest): boolean {
+  return hold !== undefined && hold.action !== "reserve";
+}
+
+/** Returns the reason that a request records by itself, if it voids a hold without a reservation. */
+export function findOwnDecline(request: TransferRequest): DeclineReason | undefined {
+  return isClosing(request) && request.adds.length === 0 ? { code: "voided", key: "" } : undefined;
+}
+
+/** Validates everything but the number and the sum of the adds, which a hold completes. */
+export function parseFields(transfer: Transfer): TransferRequest {
   checkOptions(transfer, ["key", "adds", "data", "subject"]);
   const key = toKey(transfer.key);
   checkArgument(!key.endsWith(DATA_SUFFIX), `a transfer's key must not end in ${DATA_SUFFIX}`);
   checkArray("adds", transfer.adds);
   const adds = Array.from(transfer.adds, parseAdd);
-  checkArgument(adds.length >= 2, "a transfer needs at least two adds");
-  const sum = adds.reduce((total, add) => total + add.amount, 0n);
-  checkArgument(sum === 0n, `the amounts of a transfer must sum to 0, but sum to ${sum}`);
   const isAccount = adds.some((add) => toKey(add.key) === key);
   checkArgument(!isAccount, "a transfer's key must differ from the keys of its adds");
   const data = encodeData(transfer.data);
@@ -100,7 +122,7 @@ function isStackOverflow(error: unknown): boolean {
   return name === "InternalError" || (name === "RangeError" && message.includes("call stack"));
 }
 
-function parseAdd(add: TransferAdd): RequestedAdd {
+export function parseAdd(add: TransferAdd): RequestedAdd {
   checkOptions(add, ["key", "amount", "min", "max", "ifExists"]);
   const key = toData(toKey(add.key));
   checkArgument(typeof key === "string", "the key of a transfer's add must be valid UTF-8");

@@ -11,11 +11,11 @@ import {
 } from "../errors.js";
 import { type Claim, toBatchReceipt } from "../writes.js";
 import { TransferBatch, isRecordTaken } from "./batch.js";
-import type { Settled } from "./ledger.js";
+import { type Settled, unwrap } from "./ledger.js";
 import { MAX_WRITES, toLists } from "./list.js";
 import type { DeclineReason } from "./parse.js";
 import { toApplyingBatch, toDecliningBatch } from "./record.js";
-import type { TransferRequest } from "./request.js";
+import { type TransferRequest, findOwnDecline, isClosing } from "./request.js";
 import { type Decided, toOutcomeUnknown } from "./result.js";
 import type { Sender } from "./sender.js";
 import { readResults } from "./stored.js";
@@ -38,6 +38,12 @@ interface Item {
 interface Write {
   item: Item;
   batch: TransferBatch;
+}
+
+/** Decides a single transfer, or throws its error. */
+export async function submit(sender: Sender, request: TransferRequest): Promise<Decided> {
+  const [settled] = await new Rounds(sender).run([request]);
+  return unwrap(settled);
 }
 
 /** Runs one list. */
@@ -118,12 +124,12 @@ export class Rounds {
 
   private acceptApplying({ item, batch }: Write, written: Settled<Claim>): void {
     if ("value" in written) {
-      this.finish(item, this.toApplied(written.value, batch));
+      this.finish(item, this.toWritten(item.request, written.value, batch));
       return;
     }
     const { error } = written;
     item.isTaken = isRecordTaken(error);
-    item.reason = toReason(error, batch);
+    item.reason = isClosing(item.request) ? undefined : toReason(error, batch);
     if (item.isTaken || item.reason) return;
     // The idempotency key is new, so a mismatch means that an altered attempt was applied.
     const isUnknown =
@@ -131,12 +137,18 @@ export class Rounds {
     this.finish(item, isUnknown ? toOutcomeUnknown(error) : written);
   }
 
-  private toApplied(claim: Claim, { ops }: TransferBatch): Settled<Decided> {
+  private toWritten(
+    request: TransferRequest,
+    claim: Claim,
+    { ops }: TransferBatch,
+  ): Settled<Decided> {
     if (claim.repeated) {
       // The idempotency key is new, so no earlier write can explain the missing commitments.
       const message = "verification failed: the adds do not commit to the request";
       return toOutcomeUnknown(new VerificationError(message));
     }
+    const reason = findOwnDecline(request);
+    if (reason) return { value: { outcome: "declined", ...this.describeRecord(claim), reason } };
     const receipt = toBatchReceipt(claim, ops.length);
     return { value: { outcome: "applied", ...this.describeRecord(claim), receipt } };
   }

@@ -1,7 +1,7 @@
 // Takes the results of transfers from their records: steps 1 and 4 of
 // docs/reference/format/transfer.md#the-call.
 
-import { toByteString } from "../base/bytes.js";
+import { type ByteString, toByteString } from "../base/bytes.js";
 import { Entry, type Listed } from "../entry.js";
 import { VerificationError } from "../errors.js";
 import type { Context } from "../http/transport.js";
@@ -15,19 +15,25 @@ import { type TransferRequest, keysOf } from "./request.js";
 import { type Decided, toOutcomeUnknown } from "./result.js";
 import type { Sender } from "./sender.js";
 
-/** The live versions of a transfer's record and data, from one state. */
-interface Stored {
-  record?: Listed;
-  data?: Listed;
-}
+/** The live versions of some keys, from one state. */
+export type Versions = (Listed | undefined)[];
 
 /** Returns the result of each transfer, or undefined for one that has no record. */
 export async function readResults(
   sender: Sender,
   requests: TransferRequest[],
 ): Promise<(Settled<Decided> | undefined)[]> {
-  const { reader, prover } = sender.ledger;
-  const reads = await sender.read(readStored, reader, requests);
+  const reads = await sender.read(readVersions, sender.ledger.reader, requests.map(keysOf));
+  return evaluateReads(sender, requests, reads);
+}
+
+/** Is like `readResults`, for a caller that has already read the `keysOf` each request. */
+export async function evaluateReads(
+  sender: Sender,
+  requests: TransferRequest[],
+  reads: Settled<Versions>[],
+): Promise<(Settled<Decided> | undefined)[]> {
+  const { prover } = sender.ledger;
   const applied: { index: number; result: Decided; record: AppliedRecord }[] = [];
   const results: (Settled<Decided> | undefined)[] = [];
   for (const [index, read] of reads.entries()) {
@@ -35,7 +41,7 @@ export async function readResults(
       results.push(read);
       continue;
     }
-    const { record, data } = read.value;
+    const [record, data] = read.value;
     const evaluated = record && evaluate(requests[index], record, data);
     if (!evaluated || "error" in evaluated) {
       results.push(evaluated);
@@ -58,18 +64,30 @@ export async function readResults(
   return results;
 }
 
-async function readStored(
+/** Reads groups of keys from one state. */
+export async function readVersions(
   reader: Reader,
-  requests: TransferRequest[],
+  groups: ByteString[][],
   context: Context,
-): Promise<Stored[]> {
-  const keys = [...new Set(requests.flatMap(keysOf))];
+): Promise<Versions[]> {
+  const keys = [...new Set(groups.flat())];
   const { listed } = await reader.getMany(keys, {}, context, true);
   const found = new Map(keys.map((key, i) => [key, listed[i] ?? undefined]));
-  return requests.map(({ key, erasable }) => ({
-    record: found.get(key),
-    data: erasable && found.get(erasable.key),
-  }));
+  return groups.map((group) => group.map((key) => found.get(key)));
+}
+
+/** Returns the fields of a result that describe the entry under the transfer's key. */
+export function describeStored({
+  seq,
+  proven,
+  signed,
+}: Entry): Pick<Decided, "seq" | "proven" | "signed"> {
+  return { seq, ...(proven && { proven }), ...(signed && { signed }) };
+}
+
+export function toConflict(stored: Entry): Decided {
+  const existing = stored.value !== undefined && { existing: stored };
+  return { outcome: "conflict", ...describeStored(stored), ...existing };
 }
 
 /** Returns the result of a transfer and, if an earlier call has applied it, what its record claims. */
@@ -85,10 +103,8 @@ function evaluate(
   } catch (error) {
     return toOutcomeUnknown(error);
   }
-  const { seq, proven, signed } = record;
-  const hasExisting = verdict.outcome === "conflict" && record.value !== undefined;
-  const guarantee = { ...(proven && { proven }), ...(signed && { signed }) };
-  const recorded = { seq, ...guarantee, ...(hasExisting && { existing: record }) };
+  if (verdict.outcome === "conflict") return { value: { result: toConflict(record) } };
+  const recorded = describeStored(record);
   if (verdict.outcome !== "applied_before")
     return { value: { result: { ...verdict, ...recorded } } };
   const claimed = toApplied(verdict.record, listed);
