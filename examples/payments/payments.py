@@ -1,6 +1,10 @@
-"""Payments between accounts, and their balances at the end of a month."""
+"""Payments between accounts, and their balances at the end of a month.
+
+The ledger enforces rules.json, so no other program can create money or overdraw an account either.
+"""
 
 import sys
+from collections import Counter
 from contextlib import suppress
 from datetime import UTC, datetime
 from pathlib import Path
@@ -28,7 +32,7 @@ class PaymentConflictError(Exception):
 def open_account(ledger: Client, name: str) -> None:
     """Create an account with the balance 0, unless it exists."""
     with suppress(ConditionFailedError):
-        ledger.batch([Add(f"balances/{name}", 0, if_absent=True)])
+        ledger.batch([Add(f"balances/{name}/eur", 0, if_absent=True)])
 
 
 def pay(ledger: Client, payment_id: str, payer: str, payee: str, cents: int) -> bool:
@@ -39,11 +43,12 @@ def pay(ledger: Client, payment_id: str, payer: str, payee: str, cents: int) -> 
     """
     if cents <= 0:
         raise ValueError(f"the amount must be positive, got {cents}")
-    debit = Add(f"balances/{payer}", -cents, min=None if payer == "bank" else 0, if_exists=True)
-    credit = Add(f"balances/{payee}", cents, if_exists=True)
+    least = None if payer == "bank" else 0  # The rules reject a debit without its minimum.
+    debit = Add(f"balances/{payer}/eur", -cents, min=least, if_exists=True)
+    credit = Add(f"balances/{payee}/eur", cents, if_exists=True)
     result = ledger.transfer(f"payments/{payment_id}", [debit, credit])
     if result.reason and result.reason.code == "key_not_found":
-        raise LookupError(f"no account {result.reason.key.removeprefix('balances/')}")
+        raise LookupError(f"no account {result.reason.key.split('/')[1]}")
     if result.reason:
         raise DeclinedError(result.reason)
     if result.outcome == "conflict" and not is_plain_record(result.existing, payer, payee, cents):
@@ -62,9 +67,15 @@ def is_plain_record(entry: Entry | None, payer: str, payee: str, cents: int) -> 
 
 
 def balances(ledger: Client, as_of: datetime) -> dict[str, int]:
-    """Return every balance at a point in time. A proof shows that no account is omitted."""
-    entries = ledger.range("balances/", as_of=as_of)
-    return {entry.key.removeprefix("balances/"): entry.json() for entry in entries}
+    """Return everyone's euros at a point in time, including those on hold.
+
+    A proof shows that no account is omitted.
+    """
+    posted = Counter[str]()
+    for entry in ledger.range("balances/", as_of=as_of):
+        if entry.key.endswith(("/eur", "/eur+held")):
+            posted[entry.key.split("/")[1]] += entry.json()
+    return dict(posted)
 
 
 def month_end(year: int, month: int) -> datetime:

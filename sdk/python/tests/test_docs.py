@@ -10,10 +10,11 @@ from pathlib import Path
 
 import pytest
 
-from scribe_ledger.testing import Node
+from scribe_ledger.testing import Node, run_node
 
 PROJECT = Path(__file__).parents[1]
 ROOT = PROJECT.parents[1]
+EXAMPLE_RULES = ROOT / "examples/payments/rules.json"
 GUIDE = ROOT / "docs/guides/python.md"
 PIP = [sys.executable, "-m", "pip", "--quiet", "--disable-pip-version-check"]
 PAGE_FILES = ["evidence_page.html", "evidence_pages.txt"]
@@ -48,12 +49,13 @@ def test_readme(scribe_node: Node, tmp_path: Path) -> None:
     check_script(sys.executable, code, scribe_node, tmp_path)
 
 
-def test_payments_example(scribe_node: Node, tmp_path: Path) -> None:
+def test_payments_example(tmp_path: Path) -> None:
     example = ROOT / "examples/payments"
-    (tmp_path / "key").write_text(scribe_node.verifier_key)
-    for _ in range(2):
-        output = run(tmp_path, sys.executable, example / "payments.py", scribe_node.url, "key")
-        assert [output] == code_blocks(example / "README.md", "text")
+    with run_node(rules=EXAMPLE_RULES) as node:
+        (tmp_path / "key").write_text(node.verifier_key)
+        for _ in range(2):
+            output = run(tmp_path, sys.executable, example / "payments.py", node.url, "key")
+            assert [output] == code_blocks(example / "README.md", "text")
 
 
 @pytest.mark.parametrize("source", ["wheel", "git"])
@@ -79,5 +81,8 @@ def test_installed_package(source: str, node: Node, tmp_path: Path) -> None:
     check_script(python, origin + blocks[0], node, tmp_path)
     assert all((site / "scribe_ledger" / name).exists() for name in PAGE_FILES)
     if source == "wheel":
-        (tmp_path / "test_application.py").write_text(origin + blocks[-1])
-        assert "1 passed" in run(tmp_path, python, "-m", "pytest", "-q", "test_application.py")
+        (tmp_path / "test_application.py").write_text(origin + blocks[-2])
+        (tmp_path / "test_with_rules.py").write_text(origin + "\n".join(blocks[-2:]))
+        shutil.copy(EXAMPLE_RULES, tmp_path)
+        tests = "test_application.py", "test_with_rules.py"
+        assert "2 passed" in run(tmp_path, python, "-m", "pytest", "-q", *tests)
