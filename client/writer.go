@@ -13,9 +13,6 @@ import (
 // it fits the 64 MiB limit of a stream operation.
 const MaxWriterValueBytes = 47 << 20
 
-// maxLoggerWait limits a logger's wait for capacity, because the flush may be waiting for that logger.
-const maxLoggerWait = 5 * time.Second
-
 var (
 	errWriterFull     = errors.New("client: the operation was not added, because the Writer is full and its flush makes no progress")
 	errFlushInRequest = errors.New("client: a Writer cannot be flushed from within its own request; call only Write there")
@@ -44,8 +41,8 @@ type Written struct {
 // If a proxy rejects a request with status 413, the Writer halves its requests. An operation that is
 // too large by itself fails with that status.
 //
-// A Writer is safe for concurrent use, but concurrent calls can run its callback concurrently.
-// A slog.Handler may write to it, also if it receives the client's warnings or the records of
+// A Writer is safe for concurrent use, and runs its callback on one goroutine at a time.
+// A logging handler may write to it, also if it receives the client's warnings or the records of
 // functions in Options, such as HTTPClient and Credentials. An operation that the Writer's own
 // request adds causes no request: it is sent with the next flush.
 //
@@ -56,37 +53,44 @@ type Writer struct {
 	UnlessErased bool
 	// FlushInterval is how long an operation stays buffered before the Writer sends it in the
 	// background. The next Write or Flush reports the outcomes, and repeats a request that failed.
-	// The default is 1 s, and a negative value disables it. Set it before the first Write.
+	// The default is 1 s. With a negative value, nothing is sent in the background, and Write flushes
+	// a full buffer itself, which does not suit a logging handler. Set it before the first Write.
 	FlushInterval time.Duration
 
 	c    *Client
 	each func(Written) error // may be nil
 
-	busy   chan struct{} // a lock for buffer; held while sending, and acquired before mu
-	buffer *writeBuffer
+	reporting writerLock // held while outcomes are passed to each; acquired before busy
+	busy      writerLock // guards buffer; held while sending, and acquired before mu
+	buffer    *writeBuffer
 
-	mu        sync.Mutex  // guards the fields below; never held while sending
-	waiting   writeQueue  // the operations after those in buffer
-	outcomes  []Written   // not yet passed to each
-	timer     *time.Timer // nil unless a background flush is scheduled
-	isOpen    bool        // the Writer is in c.writers
-	hasFailed bool        // the last background flush failed
-	hasNewOps bool        // since the last flush began, and not from its requests
+	mu          sync.Mutex  // guards the fields below; never held while sending
+	waiting     writeQueue  // the operations after those in buffer
+	outcomes    []Written   // not yet reported; only failures if each is nil
+	unproven    int         // how many of outcomes match ErrUnproven
+	callbackErr error       // the first that each has returned in the background since the last Flush
+	timer       *time.Timer // nil unless a background flush is scheduled
+	isOpen      bool        // the Writer is in c.writers
+	failure     error       // of the last background flush
+	hasNewOps   bool        // since the last flush began, and not from its requests
 }
 
 // NewWriter returns a Writer. The callback, each, receives the outcome of every operation, in
 // order, during Write and Flush. Those methods return the callback's first error. If the callback
 // is nil, they return the first rejection, and each unknown outcome with its operation's key.
+//
+// A Write from log or log/slog starts the callback on another goroutine, so that the callback can log,
+// and the next Flush returns its error. Behind another logger, the callback must not wait for that logger.
 func (c *Client) NewWriter(each func(Written) error) *Writer {
-	return &Writer{c: c, each: each, busy: make(chan struct{}, 1), buffer: newWriteBuffer(c)}
+	return &Writer{c: c, each: each, reporting: make(writerLock, 1), busy: make(writerLock, 1), buffer: newWriteBuffer(c)}
 }
 
-// Write adds an operation, which is durable after the next Flush at the latest. It may first flush
-// earlier operations; if that fails, op is not added, so repeat the call. Write does not retain
-// op.Value. It returns ErrClosed once an embedded ledger is closed.
+// Write adds an operation, which is durable after the next Flush at the latest. After an error, op is
+// not added, so repeat the call. Write does not retain op.Value. It returns ErrClosed once an embedded
+// ledger is closed.
 //
-// A call from log or log/slog leaves that flush to the background. It fails if the Writer is full
-// and sends nothing for 5 s. If it reports earlier operations as unproven, op is added anyway.
+// Write leaves all sending to the background, and waits only if the Writer is full. It then fails if the
+// last flush has failed or, when called from log or log/slog, if nothing is sent for 5 s.
 func (w *Writer) Write(ctx context.Context, op BatchOp) error {
 	if len(op.Value) > MaxWriterValueBytes { // It would fail every stream and block all later operations.
 		return fmt.Errorf("client: a Writer accepts values of up to %d MiB, but the value of %q has %d bytes", MaxWriterValueBytes>>20, op.Key, len(op.Value))
@@ -98,36 +102,34 @@ func (w *Writer) Write(ctx context.Context, op BatchOp) error {
 		return err
 	}
 
-	isIdle := w.tryLock()
+	isIdle := w.busy.tryAcquire()
 	if isIdle {
 		isAdded, err := w.addToBuffer(ctx, &op)
-		w.unlock()
+		w.busy.release()
 		if isAdded || err != nil {
 			return err
 		}
 	}
 
 	caller := inspectCaller()
-	isFromOwnRequest := caller.isRequest && !isIdle
 	switch {
-	case isFromOwnRequest:
+	case caller.isRequest && !isIdle:
 		// Scheduling a flush would make each request cause the next one.
 		return w.enqueueFromRequest(op)
-	case caller.isLogger:
-		return w.enqueueFromLogger(ctx, op, isIdle)
+	case w.FlushInterval < 0 && !caller.isLogger:
+		return w.flushAndEnqueue(ctx, op, isIdle)
 	}
 
-	w.mu.Lock()
-	mustFlush := isIdle || w.waiting.isFull()
-	w.mu.Unlock()
-	if mustFlush {
-		if err := w.Flush(ctx); err != nil {
-			return err
-		}
+	// The caller may hold a logger's mutex, which a request may need, so it must not send.
+	if err := w.reportInWrite(caller); err != nil {
+		return err
 	}
 
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if err := w.awaitSpace(ctx, &op, caller); err != nil {
+		return err
+	}
 	return w.enqueue(ctx, op)
 }
 
@@ -139,10 +141,16 @@ func (w *Writer) addToBuffer(ctx context.Context, op *BatchOp) (isAdded bool, _ 
 		return false, err
 	}
 
-	hasNews := w.hasFailed || len(w.outcomes) > 0
-	if hasNews || len(w.waiting.ops) > 0 || !w.buffer.canAdd(op) {
+	if len(w.waiting.ops) > 0 || !w.buffer.canAdd(op) {
+		if w.FlushInterval >= 0 {
+			w.flushSoon(ctx)
+		}
 		return false, nil
 	}
+	if w.failure != nil || w.hasNews() {
+		return false, nil
+	}
+
 	if err := w.scheduleFlush(ctx); err != nil {
 		return false, err
 	}
@@ -162,63 +170,73 @@ func (w *Writer) enqueue(ctx context.Context, op BatchOp) error {
 func (w *Writer) enqueueFromRequest(op BatchOp) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.waiting.isFull() {
+	if w.waiting.isFull() && !w.waiting.hasReserveFor(&op) {
 		return errWriterFull
 	}
 	w.waiting.push(op)
 	return nil
 }
 
-// enqueueFromLogger adds op without sending, because a request may log, and would then wait for
-// the mutex of the caller's handler.
-func (w *Writer) enqueueFromLogger(ctx context.Context, op BatchOp, isIdle bool) (err error) {
+// flushAndEnqueue adds op to a Writer that has no background flushes.
+func (w *Writer) flushAndEnqueue(ctx context.Context, op BatchOp, isIdle bool) error {
 	w.mu.Lock()
-	outcomes := w.outcomes
-	w.outcomes = nil
+	mustFlush := isIdle || w.waiting.isFull()
 	w.mu.Unlock()
-
-	// A logger does not repeat a call, so it would lose a record for each flush while no member can sign.
-	reported := w.report(outcomes)
-	if reported != nil && !errors.Is(reported, ErrUnproven) {
-		return reported
-	}
-	defer func() { err = cmp.Or(err, reported) }()
-
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	isBufferFull := isIdle && len(outcomes) == 0 && !w.hasFailed
-	if isBufferFull || w.waiting.isFull() {
-		w.flushSoon(ctx)
-	}
-
-	for w.waiting.isFull() {
-		if w.waiting.isStalled {
-			return errWriterFull
-		}
-		if err := w.awaitProgress(ctx); err != nil {
+	if mustFlush {
+		if err := w.Flush(ctx); err != nil {
 			return err
 		}
 	}
+
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	return w.enqueue(ctx, op)
 }
 
-// awaitProgress waits until operations leave the queue, or marks it as stalled. The caller must
-// hold mu, which is released meanwhile.
-func (w *Writer) awaitProgress(ctx context.Context) error {
+// awaitSpace returns nil once op may be queued. No wait for a log record is unlimited, because the flush
+// may be waiting for the caller's logger. The caller must hold mu, which is released meanwhile.
+func (w *Writer) awaitSpace(ctx context.Context, op *BatchOp, caller writerCaller) error {
+	for w.waiting.isFull() {
+		w.flushSoon(ctx)
+		if w.failure != nil {
+			return w.failure
+		}
+
+		if caller.isLogger && w.waiting.isStalled {
+			return errWriterFull
+		}
+
+		limit := reserveInterval
+		if caller.isLogger {
+			limit = maxLoggerWait
+		}
+		hasProgressed := w.awaitProgress(ctx, limit)
+
+		switch {
+		case ctx.Err() != nil:
+			return withCause(ctx, "waiting for a background flush", ctx.Err())
+		case caller.isLogger:
+			w.waiting.isStalled = !hasProgressed
+		case !hasProgressed && w.waiting.hasReserveFor(op):
+			// A slow flush must not fail a bulk load. If the caller is another logger, this frees its mutex.
+			return nil
+		}
+	}
+	return nil
+}
+
+// awaitProgress reports whether operations leave the queue, or a flush fails, within limit. The caller
+// must hold mu, which is released meanwhile.
+func (w *Writer) awaitProgress(ctx context.Context, limit time.Duration) bool {
 	progress := w.waiting.nextProgress()
 	w.mu.Unlock()
 	select {
 	case <-progress:
 	case <-ctx.Done():
-	case <-time.After(maxLoggerWait):
+	case <-time.After(limit):
 	}
 	w.mu.Lock()
-
-	if err := ctx.Err(); err != nil {
-		return withCause(ctx, "waiting for a background flush", err)
-	}
-	w.waiting.isStalled = w.waiting.progress == progress
-	return nil
+	return w.waiting.progress != progress
 }
 
 // scheduleFlush arranges the flush of an operation that is about to be added. The caller must hold mu.
@@ -240,63 +258,73 @@ func (w *Writer) scheduleFlush(ctx context.Context) error {
 func (w *Writer) flushSoon(ctx context.Context) {
 	w.setOpen(true)
 	switch {
-	case w.timer == nil && w.hasFailed:
+	case w.timer == nil && w.failure != nil:
 		w.startTimer(ctx, max(w.FlushInterval, time.Second))
-	case w.timer == nil, !w.hasFailed && w.timer.Stop():
+	case w.timer == nil, w.failure == nil && w.timer.Stop():
 		w.startTimer(ctx, 0)
 	}
 }
 
 func (w *Writer) startTimer(ctx context.Context, delay time.Duration) {
 	ctx = context.WithoutCancel(ctx)
-	w.timer = time.AfterFunc(delay, func() {
-		_ = w.flushUnattended(ctx) // The next Write, Flush or Client.Close reports it.
-	})
+	w.timer = time.AfterFunc(delay, func() { w.flushInBackground(ctx) })
+}
+
+// flushInBackground warns when flushes begin to fail, because Write accepts operations until the Writer is full.
+func (w *Writer) flushInBackground(ctx context.Context) {
+	before := w.lastFailure()
+	_ = w.flushUnattended(ctx) // The next Flush or Client.Close reports it.
+
+	after := w.lastFailure()
+	if before == nil && after != nil {
+		w.c.warn(after.Error())
+	}
+}
+
+func (w *Writer) lastFailure() error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.failure
 }
 
 // Flush returns once every operation is durable or rejected. If it fails, the operations without an
 // outcome stay in the Writer, and are sent again only after another Write or Flush. After an
 // *OutcomeUnknownError, some of them may have been applied, but none is applied twice.
 func (w *Writer) Flush(ctx context.Context) error {
-	if err := w.lock(ctx); err != nil {
+	// A callback that calls Flush runs under its own caller's lock.
+	if w.reporting.tryAcquire() {
+		defer w.reporting.release()
+	} else if !inspectCaller().isCallback {
+		if err := w.reporting.await(ctx); err != nil {
+			return err
+		}
+		defer w.reporting.release()
+	}
+
+	if err := w.busy.await(ctx); err != nil {
 		return err
 	}
 	failure := w.send(ctx)
 
 	w.mu.Lock()
-	outcomes := w.outcomes
-	w.outcomes, w.hasFailed = nil, false
+	outcomes, earlier := w.takeOutcomes(), w.callbackErr
+	w.failure, w.callbackErr = nil, nil
 	w.setOpen(w.hasNewOps || (failure == nil && len(w.waiting.ops) > 0))
 	w.mu.Unlock()
-	w.unlock() // The callback may use the Writer.
-	err := w.report(outcomes)
+	w.busy.release() // The callback may use the Writer.
+
+	err := cmp.Or(earlier, w.report(outcomes))
 	if failure != nil && err != nil {
 		return errors.Join(failure, err)
 	}
 	return cmp.Or(failure, err)
 }
 
-// report passes outcomes to the callback, and returns the error that NewWriter describes.
-func (w *Writer) report(outcomes []Written) (err error) {
-	if w.each != nil {
-		for _, o := range outcomes {
-			err = cmp.Or(err, w.each(o))
-		}
-		return err
-	}
-
-	rejected, unknown := findFailures(outcomes)
-	if unknown == nil {
-		return rejected.Err
-	}
-	return errors.Join(unknown, rejected.Err)
-}
-
 // flushUnattended sends the buffered operations from any goroutine, and so does not call the
 // callback. It returns the failures that the Writer's user has not seen.
 func (w *Writer) flushUnattended(ctx context.Context) error {
 	w.busy <- struct{}{}
-	defer w.unlock()
+	defer w.busy.release()
 
 	w.mu.Lock()
 	isOpen := w.isOpen
@@ -309,10 +337,13 @@ func (w *Writer) flushUnattended(ctx context.Context) error {
 
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.hasFailed = err != nil
 	if err != nil {
 		err = fmt.Errorf("client: flushing %d operations of a Writer: %w", len(w.buffer.keys)+len(w.waiting.ops), err)
+		w.failure = err
+		w.waiting.signalProgress()
 	}
+
+	err = errors.Join(err, w.callbackErr)
 	rejected, unknown := findFailures(w.outcomes)
 	if unknown != nil {
 		err = errors.Join(err, unknown)
@@ -322,21 +353,6 @@ func (w *Writer) flushUnattended(ctx context.Context) error {
 	}
 	w.setOpen(err != nil || len(w.waiting.ops) > 0)
 	return err
-}
-
-// findFailures returns the first rejected operation, if any. The error names every operation with an
-// unknown outcome, because each of those needs a look at the ledger.
-func findFailures(outcomes []Written) (rejected Written, unknown error) {
-	var all []error
-	for _, o := range outcomes {
-		switch {
-		case errors.As(o.Err, new(*OutcomeUnknownError)):
-			all = append(all, fmt.Errorf("client: a Writer's operation on %q: %w", o.Key, o.Err))
-		case o.Err != nil && rejected.Err == nil:
-			rejected = o
-		}
-	}
-	return rejected, errors.Join(all...)
 }
 
 // send sends the operations that were added so far, and keeps their outcomes. Later ones could
@@ -361,10 +377,11 @@ func (w *Writer) send(ctx context.Context) error {
 		}
 
 		outcomes, err := w.sendBuffer(ctx)
-		w.outcomes = append(w.outcomes, outcomes...)
+		w.keepOutcomes(outcomes)
 		if err != nil {
 			return err
 		}
+		w.failure = nil
 		unsent -= len(outcomes)
 	}
 	return nil
@@ -388,19 +405,22 @@ func (w *Writer) setOpen(isOpen bool) {
 	w.isOpen = isOpen
 }
 
-// tryLock acquires busy if it is free, and reports whether it was.
-func (w *Writer) tryLock() bool {
+// A writerLock is a lock of a Writer whose wait can be cancelled. Its capacity is 1.
+type writerLock chan struct{}
+
+// tryAcquire acquires l if it is free, and reports whether it was.
+func (l writerLock) tryAcquire() bool {
 	select {
-	case w.busy <- struct{}{}:
+	case l <- struct{}{}:
 		return true
 	default:
 		return false
 	}
 }
 
-// lock acquires busy. It fails if ctx ends during another flush, or if that flush is the caller.
-func (w *Writer) lock(ctx context.Context) error {
-	if w.tryLock() {
+// await acquires l. It fails if ctx ends during another flush, or if that flush is the caller.
+func (l writerLock) await(ctx context.Context) error {
+	if l.tryAcquire() {
 		return nil
 	}
 	if inspectCaller().isRequest {
@@ -408,14 +428,14 @@ func (w *Writer) lock(ctx context.Context) error {
 	}
 
 	select {
-	case w.busy <- struct{}{}:
+	case l <- struct{}{}:
 		return nil
 	case <-ctx.Done():
 		return &OutcomeUnknownError{Err: withCause(ctx, "waiting for a background flush", ctx.Err())}
 	}
 }
 
-func (w *Writer) unlock() { <-w.busy }
+func (l writerLock) release() { <-l }
 
 // flushWriters flushes the client's Writers, and returns the failures that they have not reported.
 func (c *Client) flushWriters() (err error) {

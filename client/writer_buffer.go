@@ -51,6 +51,10 @@ func newWriteBuffer(c *Client) *writeBuffer {
 
 // canAdd reports whether op can be sent together with the pending operations.
 func (b *writeBuffer) canAdd(op *BatchOp) bool {
+	// A request is checked only as a whole, so op must not join operations from before the first verifier key.
+	if len(b.requested) != len(b.keys) && b.c.verifiesReads() {
+		return false
+	}
 	return len(b.keys) < writerOps && b.body.Len()+len(op.Value) <= writerBytes && !b.guarded[op.Key]
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -127,4 +128,151 @@ func TestFlushFromItsOwnRequestFails(t *testing.T) {
 			t.Errorf("outer flush: %v; inner flush: %v", err, inner)
 		}
 	})
+}
+
+// A lockingLogger stands for a logger other than log/slog. Its lock is a channel, so that synctest detects
+// a deadlock.
+type lockingLogger struct {
+	t    *testing.T
+	w    *Writer
+	lock chan struct{}
+}
+
+func (l *lockingLogger) log(key string) {
+	l.lock <- struct{}{}
+	defer func() { <-l.lock }()
+	if err := l.w.Write(l.t.Context(), BatchOp{Op: OpPut, Key: key}); err != nil {
+		l.t.Error(err)
+	}
+}
+
+func TestOtherLoggerOutrunsAWriterWhoseRequestsLog(t *testing.T) {
+	f, _ := newFake(t)
+	synctest.Test(t, func(t *testing.T) {
+		logger := &lockingLogger{t: t, lock: make(chan struct{}, 1)}
+		logger.w, _ = newHookedWriter(t, f, func() { logger.log("request") }, nil)
+
+		const want = 3*writerOps + maxWaitingOps
+		for range want {
+			logger.log("order")
+		}
+		if err := logger.w.Flush(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+
+		got := 0
+		for _, e := range f.all {
+			if e.Key == "order" {
+				got++
+			}
+		}
+		if got != want {
+			t.Errorf("got %d records, want %d", got, want)
+		}
+	})
+}
+
+func TestWriteFailsInAnOutageOnlyIfTheWriterIsFull(t *testing.T) {
+	f, _ := newFake(t)
+	synctest.Test(t, func(t *testing.T) {
+		var status atomic.Int32
+		status.Store(http.StatusServiceUnavailable)
+		w := streamingTo(t, f, func(*http.Request) int { return int(status.Load()) }).NewWriter(nil)
+
+		added := 0
+		for w.Write(t.Context(), BatchOp{Op: OpPut, Key: "a"}) == nil {
+			added++
+			if added == 1 {
+				synctest.Sleep(time.Minute) // The first flush fails.
+			}
+		}
+
+		status.Store(0)
+		err := w.Flush(t.Context())
+		if err != nil || added < maxWaitingOps || len(f.all) != added {
+			t.Errorf("%d entries of %d operations: %v", len(f.all), added, err)
+		}
+	})
+}
+
+func TestSlowFlushDoesNotFailABulkLoad(t *testing.T) {
+	f, _ := newFake(t)
+	synctest.Test(t, func(t *testing.T) {
+		w, _ := newHookedWriter(t, f, sync.OnceFunc(func() { time.Sleep(20 * time.Second) }), nil)
+
+		const want = 2*writerOps + maxWaitingOps
+		for range want {
+			if err := w.Write(t.Context(), BatchOp{Op: OpPut, Key: "a"}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := w.Flush(t.Context()); err != nil || len(f.all) != want {
+			t.Errorf("%d entries: %v", len(f.all), err)
+		}
+	})
+}
+
+func TestCallbackLogsIntoItsWriter(t *testing.T) {
+	f, _ := newFake(t)
+	synctest.Test(t, func(t *testing.T) {
+		var logger *slog.Logger
+		var keys []string
+		w := streamingTo(t, f, func(*http.Request) int { return 0 }).NewWriter(func(o Written) error {
+			keys = append(keys, o.Key)
+			if o.Err != nil {
+				logger.Warn("rejected")
+			}
+			return o.Err
+		})
+		logger = slog.New(slog.NewJSONHandler(lineWriter(func(line []byte) error {
+			err := w.Write(t.Context(), BatchOp{Op: OpPut, Key: "log", Value: line})
+			if err != nil {
+				t.Error(err)
+			}
+			return err
+		}), nil))
+
+		if err := w.Write(t.Context(), BatchOp{Op: OpDelete, Key: "absent"}); err != nil {
+			t.Fatal(err)
+		}
+		synctest.Sleep(time.Minute)
+		logger.Info("order")
+
+		err := w.Flush(t.Context())
+		if !IsCode(err, CodeKeyNotFound) || !slices.Equal(keys, []string{"absent", "log", "log"}) {
+			t.Errorf("got outcomes for %q: %v", keys, err)
+		}
+	})
+}
+
+func TestCallbackFlushesItsWriter(t *testing.T) {
+	f, _ := newFake(t)
+	synctest.Test(t, func(t *testing.T) {
+		var w *Writer
+		w = streamingTo(t, f, func(*http.Request) int { return 0 }).NewWriter(func(o Written) error {
+			if o.Key != "first" {
+				return nil
+			}
+			return errors.Join(w.Write(t.Context(), BatchOp{Op: OpPut, Key: "second"}), w.Flush(t.Context()))
+		})
+
+		err := errors.Join(w.Write(t.Context(), BatchOp{Op: OpPut, Key: "first"}), w.Flush(t.Context()))
+		if err != nil || len(f.all) != 2 {
+			t.Errorf("%d entries: %v", len(f.all), err)
+		}
+	})
+}
+
+func TestWriteLeavesUnprovenOperationsToFlush(t *testing.T) {
+	for count, isDeferred := range map[int]bool{1: true, maxWaitingOps: false} {
+		_, c := newFake(t)
+		w := c.NewWriter(nil)
+		w.keepOutcomes(slices.Repeat([]Written{{Key: "a", Err: &OutcomeUnknownError{Err: ErrUnproven}}}, count))
+
+		written := w.Write(t.Context(), BatchOp{Op: OpPut, Key: "b"})
+		flushed := w.Flush(t.Context())
+		if errors.Is(written, ErrUnproven) == isDeferred || errors.Is(flushed, ErrUnproven) != isDeferred {
+			t.Errorf("%d operations: Write failed: %v, Flush failed: %v", count, written != nil, flushed != nil)
+		}
+	}
 }

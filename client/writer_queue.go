@@ -5,12 +5,21 @@ import (
 	"reflect"
 	"runtime"
 	"strings"
+	"time"
 )
 
 // These limit the operations that wait for a Writer's buffer.
 const (
 	maxWaitingOps   = 8 * writerOps
 	maxWaitingBytes = 8 * writerBytes
+)
+
+// These limit the waits for a full queue, because the flush may be waiting for the caller's logger.
+const (
+	// maxLoggerWait is how long log and log/slog wait before their records are rejected.
+	maxLoggerWait = 5 * time.Second
+	// reserveInterval is how long any other caller waits before each operation that uses the reserve.
+	reserveInterval = 100 * time.Millisecond
 )
 
 // A writeQueue holds the operations that arrive while a Writer's buffer is full or in flight. It is
@@ -20,11 +29,16 @@ type writeQueue struct {
 	bytes int
 
 	progress  chan struct{} // closed when operations leave; nil unless a caller waits for that
-	isStalled bool          // a caller has waited for progress in vain
+	isStalled bool          // log or log/slog has waited for progress in vain
 }
 
 func (q *writeQueue) isFull() bool {
 	return len(q.ops) >= maxWaitingOps || q.bytes >= maxWaitingBytes
+}
+
+// hasReserveFor reports whether a full queue stays within twice its limits with op.
+func (q *writeQueue) hasReserveFor(op *BatchOp) bool {
+	return len(q.ops) < 2*maxWaitingOps && q.bytes+len(op.Value) <= 2*maxWaitingBytes
 }
 
 func (q *writeQueue) push(op BatchOp) {
@@ -41,6 +55,15 @@ func (q *writeQueue) nextProgress() <-chan struct{} {
 	return q.progress
 }
 
+// signalProgress wakes the callers that wait for space.
+func (q *writeQueue) signalProgress() {
+	q.isStalled = false
+	if q.progress != nil {
+		close(q.progress)
+		q.progress = nil
+	}
+}
+
 // moveTo moves the first operations to b, as many as can be sent together with those of b.
 func (q *writeQueue) moveTo(b *writeBuffer) error {
 	for len(q.ops) > 0 && (len(b.keys) == 0 || b.canAdd(&q.ops[0])) {
@@ -48,12 +71,7 @@ func (q *writeQueue) moveTo(b *writeBuffer) error {
 		q.ops[0] = BatchOp{}
 		q.ops = q.ops[1:]
 		q.bytes -= len(op.Value)
-
-		q.isStalled = false
-		if q.progress != nil {
-			close(q.progress)
-			q.progress = nil
-		}
+		q.signalProgress()
 
 		if err := b.add(&op); err != nil {
 			return err
@@ -64,17 +82,23 @@ func (q *writeQueue) moveTo(b *writeBuffer) error {
 
 // A writerCaller describes the functions that have called a Writer.
 type writerCaller struct {
-	// isLogger indicates a caller that may hold a handler's mutex, which a request may need.
+	// isLogger indicates log or log/slog, which holds a mutex that the callback may need.
 	isLogger bool
 	// isRequest indicates a function that takes part in a Writer's request, such as a transport.
 	isRequest bool
+	// isCallback indicates the callback of a Writer.
+	isCallback bool
 }
+
+// These are the functions on the stack of a Writer's request and of its callback.
+var (
+	senderName   = reflect.TypeFor[Writer]().PkgPath() + ".(*writeBuffer).sendAll"
+	reporterName = reflect.TypeFor[Writer]().PkgPath() + ".(*Writer).report"
+)
 
 // inspectCaller examines the stack, because neither an io.Writer nor Options.Credentials passes
 // on a context.
 func inspectCaller() (caller writerCaller) {
-	sender := reflect.TypeFor[writeBuffer]().PkgPath() + ".(*writeBuffer).sendAll"
-
 	var stack [256]uintptr
 	frames := runtime.CallersFrames(stack[:runtime.Callers(2, stack[:])])
 	for hasMore := true; hasMore; {
@@ -83,8 +107,10 @@ func inspectCaller() (caller writerCaller) {
 		switch name := frame.Function; {
 		case strings.HasPrefix(name, "log/slog."), strings.HasPrefix(name, "log."):
 			caller.isLogger = true
-		case name == sender:
+		case name == senderName:
 			caller.isRequest = true
+		case name == reporterName:
+			caller.isCallback = true
 		}
 	}
 	return caller

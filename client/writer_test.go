@@ -165,7 +165,7 @@ func TestWriterFlushesInTheBackground(t *testing.T) {
 		}
 		status.Store(http.StatusForbidden)
 		writeAndWait(put, 1)
-		if c.Close() == nil || w.Write(t.Context(), put) == nil {
+		if c.Close() == nil || w.Flush(t.Context()) == nil {
 			t.Error("a failed background flush is not reported")
 		}
 		status.Store(0)
