@@ -87,6 +87,26 @@ func TestOptionalWitnessesCatchUp(t *testing.T) {
 	}
 }
 
+// A client that proves its writes sends none to a ledger without a published checkpoint.
+func TestEmptyLedgerIsPublishedWithoutWitnesses(t *testing.T) {
+	for _, needed := range []bool{false, true} {
+		w := &fakeWitnesses{t: t, needed: needed, down: true}
+		c := newSigningCluster(t, 3, func(o *node.Options) {
+			w.now = o.Now
+			o.Signing.Cosign, o.Signing.CosignRequired = w.cosign, needed
+		})
+		c.Until("a checkpoint is published", func() bool {
+			s := c.Leader().Node.Ledger().Signing()
+			return s != nil && s.Shown.Note != ""
+		})
+
+		c.Tick(150)
+		if size := c.Leader().Node.Ledger().NextSeq(); size > 0 || len(w.calls) > 0 {
+			t.Errorf("the witnesses were asked %d times about %d entries", len(w.calls), size)
+		}
+	}
+}
+
 // TestRequiredWitnesses checks that a checkpoint is not shown without its required cosignatures,
 // and that signing continues.
 func TestRequiredWitnesses(t *testing.T) {

@@ -44,7 +44,7 @@ func (d *Daemon) advanceCosigning(state *sign.State, now time.Time) (worked bool
 	}
 	signed, pause := state.Newest, cosignInterval
 	if signed.Size <= state.Shown.Size {
-		if d.opts.Cosign == nil || state.Shown.Note == "" {
+		if d.opts.Cosign == nil || state.Shown.Size == 0 {
 			return false
 		}
 		signed, pause = state.Shown, lateWitnessInterval

@@ -84,7 +84,7 @@ func isCovered(state *sign.State, size uint64) bool {
 // shouldStartRound reports whether to start a round now. If it is too early, it schedules a wakeup.
 func (d *Daemon) shouldStartRound(state *sign.State, now time.Time) bool {
 	size := d.host.Ledger().NextSeq()
-	if isCovered(state, size) || (size == 0 && d.opts.Cosign != nil) {
+	if isCovered(state, size) {
 		return false
 	}
 	wait := d.opts.Interval
@@ -199,7 +199,11 @@ func (d *Daemon) collectSignatures(r *round, state *sign.State, st *raft.Status,
 			return false
 		}
 	}
-	data, err := command.EncodeSigned(command.Signed{Shown: d.opts.Cosign == nil, Note: r.note})
+
+	// Every history extends the empty tree, so witnesses have nothing to check. A client that proves its
+	// writes sends none until that checkpoint is published.
+	needsWitnesses := d.opts.Cosign != nil && r.c.Size > 0
+	data, err := command.EncodeSigned(command.Signed{Shown: !needsWitnesses, Note: r.note})
 	if err != nil {
 		d.host.Logger.Error("cannot encode signed checkpoint", "error", err)
 		return false

@@ -52,7 +52,7 @@ func witnessMutations() []Mutation {
 		{Bug: 84, Name: "late-witness-forgotten",
 			What: "witnesses that were down never sign the last checkpoint of an idle ledger",
 			Edits: []Edit{{File: "internal/security/signer/cosign.go", In: "func (d *Daemon) advanceCosigning(",
-				Old: `d.opts.Cosign == nil || state.Shown.Note == ""`, New: "state.Shown.Size >= state.Newest.Size"}},
+				Old: `d.opts.Cosign == nil || state.Shown.Size == 0`, New: "state.Shown.Size >= state.Newest.Size"}},
 			Tests: []string{"./internal/cluster/node"}, SkipSim: noWitnesses},
 	}
 }
