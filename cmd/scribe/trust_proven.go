@@ -21,7 +21,7 @@ func addIncompleteFlag(cmd *cobra.Command, allowsIncomplete *bool) {
 }
 
 // applyAndCheck is like apply, and then verifies the published checkpoint. The client makes that check
-// for each write by itself, but not for an erasure, and it does not fail a list of transfers as a whole.
+// for each write by itself, but not for an erasure.
 func (t *trustFlags) applyAndCheck(ctx context.Context, env *environment, exit *exitPolicy, c *client.Client) error {
 	if err := t.apply(env, exit, c); err != nil || len(c.Verifiers()) == 0 {
 		return err

@@ -96,7 +96,7 @@ func (pc *payCmd) run(ctx context.Context, c *client.Client, args []string) erro
 	if err != nil {
 		return err
 	}
-	if err := pc.trust.applyAndCheck(ctx, pc.env, pc.exit, c); err != nil {
+	if err := pc.trust.apply(pc.env, pc.exit, c); err != nil {
 		return err
 	}
 	results, err := c.SubmitTransfers(ctx, list.Transfers)
@@ -106,6 +106,10 @@ func (pc *payCmd) run(ctx context.Context, c *client.Client, args []string) erro
 	if err != nil {
 		return fmt.Errorf("%w; nothing was written", err)
 	}
+	if err := calljson.FindHeldBack(results); err != nil {
+		return err
+	}
+
 	for i := range results {
 		if err := pc.out.printTransfer(list.Transfers[i].Key, &results[i]); err != nil {
 			return err

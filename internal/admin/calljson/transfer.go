@@ -1,6 +1,7 @@
 package calljson
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -171,4 +172,16 @@ func ToTransferResult(key string, r *client.TransferResult) TransferResult {
 		doc.Seq = nil
 	}
 	return doc
+}
+
+// FindHeldBack returns the error of a list of which no transfer was sent, because no endpoint has passed
+// the client's check. It returns nil for any other list.
+func FindHeldBack(results []client.TransferResult) (err error) {
+	for _, r := range results {
+		if !errors.Is(r.Err, client.ErrNoTrustedEndpoint) || errors.As(r.Err, new(*client.OutcomeUnknownError)) {
+			return nil
+		}
+		err = cmp.Or(err, r.Err)
+	}
+	return err
 }

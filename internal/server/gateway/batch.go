@@ -133,7 +133,7 @@ func (s *server) writeBatch(ctx context.Context, c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := s.prepareWrite(ctx); err != nil {
+	if err := s.checkKeyName(ctx); err != nil {
 		return nil, err
 	}
 	receipt, err := s.client.BatchProvenAfter(ctx, request.Position, ops, request.IdempotencyKey)
@@ -160,21 +160,10 @@ func (s *server) writeBatch(ctx context.Context, c *call) (any, error) {
 	}, nil
 }
 
-// prepareWrite has the client pin a checkpoint before its first write. It then sends no write to a ledger
-// with another verifier key, and does not take the receipt of an earlier write for a new one.
-// prepareWrite also fails a call as a whole if the client would stop each of its writes.
-func (s *server) prepareWrite(ctx context.Context) error {
+// checkKeyName fails a call as a whole if a replaced access key would stop each of its writes.
+func (s *server) checkKeyName(ctx context.Context) error {
 	if err := s.client.CheckKeyName(ctx); err != nil {
 		return fmt.Errorf("%w%s", err, nothingWritten)
 	}
-	if s.hasPinned.Load() {
-		return nil
-	}
-	_, err := s.client.Checkpoint(ctx)
-	hasNoCheckpoint := client.IsCode(err, client.CodeNoRoute)
-	if err != nil && !hasNoCheckpoint {
-		return fmt.Errorf("%w%s", err, nothingWritten)
-	}
-	s.hasPinned.Store(true)
 	return nil
 }

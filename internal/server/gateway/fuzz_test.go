@@ -169,7 +169,6 @@ func callWithLedgerDown(t *testing.T, verifier, route string, body []byte, hasPi
 	defer c.Close()
 	s := newServer(c, Options{Logger: slog.New(slog.DiscardHandler)})
 	if hasPinned {
-		s.hasPinned.Store(true)
 		c.SetPin(tlog.Checkpoint{Origin: testOrigin, Size: math.MaxInt64})
 	}
 	request := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "http://127.0.0.1"+routePrefix+route, bytes.NewReader(body))

@@ -77,8 +77,10 @@ func classify(err error) *problem {
 	if needsRestart {
 		p.Detail = describeRestart(p.Detail, p.OutcomeUnknown)
 	}
+	heldBack, isHeldBack := errors.AsType[*client.NoTrustedEndpointError](err)
+	isUntrusted := isHeldBack && !p.OutcomeUnknown && client.Refused(heldBack.Verdict)
 	switch {
-	case client.Refused(err):
+	case client.Refused(err), isUntrusted:
 		p.Status, p.Code = http.StatusBadGateway, codeVerificationFailed
 	case p.OutcomeUnknown:
 		p.Status, p.Code = http.StatusGatewayTimeout, client.CodeOutcomeUnknown

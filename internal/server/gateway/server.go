@@ -9,7 +9,6 @@ import (
 	"net"
 	"net/http"
 	"strconv"
-	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/singleflight"
@@ -54,7 +53,6 @@ type server struct {
 
 	calls, turns chan struct{} // semaphores
 	probes       singleflight.Group
-	hasPinned    atomic.Bool // see prepareWrite
 }
 
 func newServer(c *client.Client, opts Options) *server {

@@ -73,18 +73,22 @@ func (s *server) submitTransfers(ctx context.Context, c *call) (any, error) {
 		if err != nil {
 			return nil, badRequest("invalid transfer %d: %v", i, err)
 		}
-		// SubmitTransfers validates too, but prepareWrite may need the ledger and fail first.
+		// SubmitTransfers validates too, but checkKeyName may need the ledger and fail first.
 		if err := transfers[i].Validate(); err != nil {
 			return nil, badRequest("%v", &client.InvalidTransferError{Index: i, Err: err})
 		}
 	}
-	if err := s.prepareWrite(ctx); err != nil {
+	if err := s.checkKeyName(ctx); err != nil {
 		return nil, err
 	}
 	results, err := s.client.SubmitTransfers(ctx, transfers)
 	if err != nil {
 		return nil, badRequest("%v", err)
 	}
+	if err := calljson.FindHeldBack(results); err != nil {
+		return nil, err
+	}
+
 	described := make([]transferResult, len(results))
 	for i := range results {
 		described[i] = c.describeTransfer(transfers[i].Key, &results[i])
