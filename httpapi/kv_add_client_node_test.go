@@ -131,7 +131,9 @@ func TestAddsInTransactions(t *testing.T) {
 			r, err := c.TransactWith(t.Context(), client.TxOptions{IdempotencyKey: "once"}, func(tx *client.Tx) error {
 				runs++
 				_, err := tx.GetMany("t/other")
-				n.want(201, "PUT /v1/kv/t/b 10")
+				if i == 0 {
+					n.want(201, "PUT /v1/kv/t/b 10")
+				}
 				return errors.Join(err, add(tx, "t/b", 1), tx.Put("t/a", []byte("5")), add(tx, "t/a", 2))
 			})
 			// The second call runs the function on the earlier state, to compare its adds with the commitments.

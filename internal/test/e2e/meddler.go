@@ -50,7 +50,7 @@ func (m *Meddler) ReplayWrites(t *testing.T) {
 	var first *http.Response
 	var body []byte
 	m.Answer = func(r *http.Request) *http.Response {
-		if r.Method == http.MethodGet {
+		if r.Method == http.MethodGet || strings.HasPrefix(r.URL.Path, "/v1/proof/") {
 			return nil
 		}
 		if first == nil {

@@ -537,10 +537,7 @@ func (l *misledLedger) checkGoCalls(t *testing.T) {
 			editing("/v1/proof/consistency", replacing(`"from_root":"`, `"from_root":"0`)), "from_root"},
 	} {
 		c = newMisledClient(t, row.options, g)
-		g.use(all(serving("/", func(r *http.Request, n http.RoundTripper) (*http.Response, error) {
-			t.Log("REQ", r.URL, c.Pin().Size)
-			return n.RoundTrip(r)
-		}), row.lie)(&misledSession{misledLedger: l}, http.DefaultTransport)) //TMP
+		g.use(row.lie(&misledSession{misledLedger: l}, http.DefaultTransport))
 		if err := row.call(); !client.Refused(err) || !strings.Contains(err.Error(), row.want) {
 			t.Errorf("%s: got %v, want %s", row.name, err, row.want)
 		}

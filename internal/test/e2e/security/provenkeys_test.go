@@ -161,7 +161,7 @@ func TestRejectionsAreProven(t *testing.T) {
 	// The key is created between an honest rejection and its proof.
 	c, m := e2e.MeddledClient(t, s, client.Options{})
 	m.Answer = func(r *http.Request) *http.Response {
-		if r.Method == http.MethodGet {
+		if strings.HasPrefix(r.URL.Path, "/v1/proof/") {
 			m.Answer = nil
 			s.Put("late", "1")
 		}
@@ -173,7 +173,7 @@ func TestRejectionsAreProven(t *testing.T) {
 	// The key is deleted between an honest rejection and its proof, and the write cannot be resent.
 	c, m = e2e.MeddledClient(t, s, client.Options{})
 	m.Answer = func(r *http.Request) *http.Response {
-		if r.Method == http.MethodGet {
+		if strings.HasPrefix(r.URL.Path, "/v1/proof/") {
 			m.Answer = nil
 			s.Do("DELETE", "/v1/kv/live", nil).WantStatus(200)
 		}
@@ -239,7 +239,7 @@ func TestReadsCoverOwnWrites(t *testing.T) {
 	t.Parallel()
 	s, ctx := e2e.Start(t, e2e.Options{}), t.Context()
 	s.Put("a", "old")
-	c, m := e2e.MeddledClient(t, s, client.Options{})
+	c, m := e2e.MeddledClient(t, s, client.Options{UnprovenWrites: true})
 	var proof []byte
 	m.Answer = func(r *http.Request) *http.Response {
 		if !strings.HasPrefix(r.URL.Path, "/v1/proof/latest/") {
