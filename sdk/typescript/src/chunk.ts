@@ -114,6 +114,7 @@ export class ChunkSender {
   ): Promise<(Outcome | OutcomeUnknownError)[]> {
     const { prover, transport } = this;
     await prover?.trust.loadOnce(context);
+    if (prover?.provesWrites) await transport.clearFirstEndpoint(context);
     chunk.known ??= prover?.known.size ?? 0n;
     chunk.era ??= prover?.trust.era;
 

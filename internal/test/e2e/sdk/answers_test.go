@@ -149,7 +149,7 @@ func (l *tenantLedger) checkRequestCounts(t *testing.T, d *driver) {
 	}
 	put := putRequest(key, "1000").with("prove", true)
 	d.open(l.tenant, g.url)
-	wantAtMost(4, put, tenantReads["query"])
+	wantAtMost(1+4, put, tenantReads["query"]) // The first request is the check of the endpoint.
 	for _, op := range strings.Fields("get get_many range history entries query") {
 		wantAtMost(1, tenantReads[op])
 	}

@@ -175,7 +175,7 @@ func (a application) wantStopped(node *e2e.Process, payment string) {
 	a.t.Helper()
 	before, _ := os.ReadFile(a.state) // It may be missing.
 	answer := a.wantError(a.payment(payment), "unavailable")
-	if !strings.Contains(answer.Message, "not applied") || !strings.Contains(answer.Message, "accept-loss") {
+	if !strings.Contains(answer.Message, "nothing was written") || !strings.Contains(answer.Message, "accept-loss") {
 		a.t.Errorf("payment %s: the error lacks the outcome or the remedy: %v", payment, answer)
 	}
 	a.wantApplied(node, payment, false)

@@ -241,17 +241,17 @@ def too_old_for(subject: str) -> ClientTooOldError:
 
 def no_trusted_endpoint(causes: str) -> UnavailableError:
     return UnavailableError(
-        f"this attempt was not applied, because no endpoint presents a trusted checkpoint: {causes}"
-        "; check that the endpoints and the verifier key belong to the same ledger; after a "
-        "restore, give the client the new verifier key, and accept any loss with scribe trust "
+        "nothing was written by this attempt, because no endpoint presents a trusted checkpoint: "
+        f"{causes}; check that the endpoints and the verifier key belong to the same ledger; after "
+        "a restore, give the client the new verifier key, and accept any loss with scribe trust "
         "accept-loss"
     )
 
 
 def unchecked_endpoints(causes: str) -> UnavailableError:
     return UnavailableError(
-        "this attempt was not applied, because some endpoints could not be asked, and among the "
-        f"others no endpoint presents a trusted checkpoint: {causes}"
+        "nothing was written by this attempt, because some endpoints could not be asked, and among "
+        f"the others no endpoint presents a trusted checkpoint: {causes}"
     )
 
 

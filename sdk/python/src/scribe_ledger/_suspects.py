@@ -40,6 +40,7 @@ class Suspects:
         self._count = count
         self._longest_wait = longest_wait
         self._running: dict[tuple[object, int], Event] = {}  # by owner and endpoint
+        self.has_cleared = False  # any endpoint, at any time
         self.suspect_all()
 
     def suspect_all(self) -> None:
@@ -78,3 +79,4 @@ class Suspects:
             # `reset` would fail if the garbage collector closes the caller in another context.
             _is_checking.set(outer)
         unchecked.discard(endpoint)
+        self.has_cleared = True

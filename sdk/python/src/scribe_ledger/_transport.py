@@ -191,6 +191,15 @@ class Transport:
                 raise
             raise outcome_unknown(error, request.headers.get("Idempotency-Key")) from error
 
+    async def clear_first_endpoint(self) -> None:
+        """Make the check that a proven write would need, unless some endpoint has passed it.
+
+        A write calls this before it notes the ledger's known size. A new client could otherwise be
+        given the receipt of any earlier, equal write.
+        """
+        if self.guard and not self._suspects.has_cleared:
+            await self.send(Request("POST", "/", is_write=True, is_proven=True, is_only_check=True))
+
     async def send_write_once(self, request: Request) -> Response:
         """Make one attempt at the preferred endpoint. It updates `request.attempts`."""
         index = self._preferred
@@ -242,6 +251,9 @@ class Transport:
                 try:
                     if request.is_proven:
                         await self._clear_suspect(index)
+                    if request.is_only_check:
+                        self._preferred = index
+                        return Response(httpx.Headers())
                     response = await self._attempt_with_renewal(index, request)
                 except (LinkError, ServerError, ProtocolError) as error:
                     failures[url] = failure = error

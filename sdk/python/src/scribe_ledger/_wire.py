@@ -49,6 +49,7 @@ class Request:
     sink: Spool | None = None  # receives the body of the response
     is_write: bool = False
     is_proven: bool = False  # The write fails unless the client accepts the ledger's checkpoint.
+    is_only_check: bool = False  # Nothing is sent once an endpoint has passed its check.
     attempts: Attempts = field(default_factory=Attempts)  # of a write, which the transport updates
     retries_stores: bool = True  # as in Consistency
     retries_signers: bool = True  # as in Consistency

@@ -163,6 +163,9 @@ class WriteBuffer:
 
     async def _send(self, lines: list[bytes], attempts: Attempts) -> list[Outcome]:
         transport, checks = self._writes.transport, self._writes.checks
+        if self._writes.proves_all:
+            await transport.clear_first_endpoint()
+
         known = checks.own.begin("", may_repeat=False) if checks else Pending("", 0, False)
         self._known += [known] * (len(lines) - len(self._known))
         outcomes: list[Outcome] = []

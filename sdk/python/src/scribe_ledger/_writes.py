@@ -104,8 +104,12 @@ class Writes:
         """Send a put or a delete. A spool replaces the value."""
         with self.calls.track(call):
             await self._check_key(call)
+            prove = prove or self.proves_all
+            if prove:
+                await self.transport.clear_first_endpoint()
+
             write = self.begin_write(call.key, may_repeat=not call.is_new_key)
-            send = partial(self._write, call, write, op, prove or self.proves_all, spool)
+            send = partial(self._write, call, write, op, prove, spool)
             return await repeat_until_proven(self.transport, send)
 
     async def batch(
@@ -118,8 +122,11 @@ class Writes:
     ) -> Receipt:
         with self.calls.track(call):
             await self._check_key(call)
-            write = self.begin_write(call.key, may_repeat=not call.is_new_key)
             prove = prove or self.proves_all
+            if prove:
+                await self.transport.clear_first_endpoint()
+
+            write = self.begin_write(call.key, may_repeat=not call.is_new_key)
             return await self.send_batch(call, write, ops, prove=prove, position=position)
 
     async def _write(

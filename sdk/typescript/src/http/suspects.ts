@@ -57,6 +57,8 @@ export class Suspects {
   /** Each call of `suspectAll` starts a new set, which voids the checks in flight. */
   private unchecked: Set<number>;
   private hasMetUntrusted = false;
+  /** Whether any endpoint has ever passed its check. */
+  hasCleared = false;
   /** Held by the check of an endpoint that concurrent calls wait for. */
   private readonly mutexes: Mutex[];
 
@@ -86,6 +88,7 @@ export class Suspects {
       const { unchecked } = this;
       if (unchecked.has(endpoint)) await guard.checkEndpoint({ signal, endpoint });
       unchecked.delete(endpoint);
+      this.hasCleared = true;
     };
     try {
       if (!mutex.isHeld) {
@@ -130,7 +133,7 @@ export function explainChecks(checks: FailedCheck[], reasons: string): unknown {
     ? `some endpoints could not be asked, and among the others ${untrusted}`
     : `${untrusted}; check that the endpoints and the verifier key belong to the same ledger; after a restore, give the client the new verifier key, and accept any loss with scribe trust accept-loss`;
   const { cause } = unasked ?? checks[0];
-  return new UnavailableError(`this attempt was not applied, because ${why}`, {
+  return new UnavailableError(`nothing was written by this attempt, because ${why}`, {
     cause,
   });
 }

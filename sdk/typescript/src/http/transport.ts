@@ -154,6 +154,8 @@ export interface Request {
   write?: Write;
   /** Set for a write that fails unless the client accepts the ledger's checkpoint. */
   isProven?: boolean;
+  /** Nothing is sent once an endpoint has passed its check. */
+  isOnlyCheck?: boolean;
   /** Set for a read whose response a verifying client compares with another one's proof. */
   isCompared?: boolean;
   /** Set if the caller takes over the exchange of a successful response, and closes it. */
@@ -233,6 +235,16 @@ export class Transport {
     return this.send({ path }, context, (exchange) => exchange.bytes(limit));
   }
 
+  /**
+   * Makes the check that a proven write would need, unless some endpoint has passed it. A write calls
+   * this before it notes the ledger's known size. A new client could otherwise be given the receipt
+   * of any earlier, equal write.
+   */
+  async clearFirstEndpoint(context: Context): Promise<void> {
+    if (this.suspects.hasCleared) return;
+    await this.send({ path: "/", isProven: true, isOnlyCheck: true }, context, () => undefined);
+  }
+
   /** Sends a request until `read` has consumed a successful response, or retrying is pointless. */
   async send<T>(
     request: Request,
@@ -255,6 +267,11 @@ export class Transport {
         const at = context.endpoint ?? again.shift() ?? (first + attempt) % length;
         const guard = request.isProven && this.suspects.has(at) ? this.guard : undefined;
         const obstacle = guard && (await this.suspects.clear(guard, at, context));
+        if (request.isOnlyCheck && !obstacle) {
+          this.preferred = at;
+          return undefined as T;
+        }
+
         const presented = this.credentials.current();
         const exchange = new Exchange(this.endpoints[at], this.timeoutMs, signal);
         try {

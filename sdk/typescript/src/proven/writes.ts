@@ -80,6 +80,7 @@ async function sendAndVerify(
   const keys = prove ? dependentKeys(ops) : [];
   // A batch of only checks is a read.
   if (writes.length === 0) await prover.trust.load(context);
+  if (prove && !write.pending) await prover.transport.clearFirstEndpoint(context);
   const proofs = write.proofs ?? (await requestProofs(prover, prove, keys.length > 0, context));
   const pending = write.pending ?? beginWrite(prover, key);
   const unknown = (cause: unknown, Class = OutcomeUnknownError) => {
