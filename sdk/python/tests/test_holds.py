@@ -170,6 +170,7 @@ def test_records_and_statements_name_the_step(ledger: Client, order: Order) -> N
 
     lines = [(line.amount, line.hold, line.payees) for line in ledger.statement(order.ann)]
     assert lines == [(20, "capture", (order.shop,)), (-50, "reserve", ()), (100, None, ())]
+    assert [(line.hold, line.payees) for line in ledger.statement(order.shop)] == [("capture", ())]
 
 
 def test_a_capture_keeps_its_outcome_after_an_erasure(ledger: Client, order: Order) -> None:

@@ -177,6 +177,8 @@ test("records and statements name the step", async () => {
     [-50n, "reserve", undefined],
     [100n, undefined, undefined],
   ]);
+  const [credit] = await collect(client.statement(shop));
+  expect([credit.hold, credit.payees]).toEqual(["capture", undefined]);
 });
 
 test("a capture keeps its outcome after an erasure", async () => {

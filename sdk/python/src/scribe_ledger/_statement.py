@@ -48,7 +48,7 @@ class StatementLine(Serializable):
     `transfer_key` is the key of the applied transfer whose record has this line's account and
     amount at this place, if the caller may read that record. In a batch of more than 100 entries,
     it is set only if the record is the first entry, as that of a payout is. If that transfer is a
-    step of a hold, `hold` is its action, and a capture has the accounts that it pays in `payees`.
+    step of a hold, `hold` is its action, and the payer's line of a capture has its `payees`.
     """
 
     seq: int

@@ -15,9 +15,10 @@ from ._reads import Reads
 from ._results import Entry
 from ._transfer_parser import (
     HoldAction,
+    RecordedAdd,
+    TransferRecord,
     get_action,
     has_record_type,
-    list_payees,
     parse_record,
     place_adds,
 )
@@ -53,8 +54,14 @@ async def name_transfers(reads: Reads, changes: Iterable[Change]) -> dict[int, N
         add = adds[record.seq].get(entry.seq)
         stored = parsed[record.seq]
         if stored and add and (add.key, add.amount) == (entry.key, amount):
-            names[entry.seq] = Named(record.key, get_action(stored), list_payees(stored))
+            names[entry.seq] = Named(record.key, get_action(stored), _list_payees(stored, add))
     return names
+
+
+def _list_payees(record: TransferRecord, own: RecordedAdd) -> tuple[str, ...]:
+    """Only the payer's line has them, so that a payee's statement does not name the others."""
+    is_payer_of_capture = get_action(record) == "capture" and own is record.adds[1]
+    return tuple(add.key for add in record.adds[2:]) if is_payer_of_capture else ()
 
 
 def _find_record(change: Change) -> Entry | None:

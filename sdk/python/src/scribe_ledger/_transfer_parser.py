@@ -86,12 +86,6 @@ def is_early_void(record: TransferRecord) -> bool:
     return record.reason == VOIDED
 
 
-def list_payees(record: TransferRecord) -> tuple[str, ...]:
-    """Return the accounts that a capture pays. Other records have none."""
-    payments = record.adds[2:] if get_action(record) == "capture" else ()
-    return tuple(dict.fromkeys(add.key for add in payments if add.amount > 0))
-
-
 def parse_applied_adds(entry: Entry) -> dict[int, RecordedAdd]:
     """Like `place_adds`, for a record that is not parsed yet."""
     return place_adds(parse_record(entry), entry.seq)

@@ -6,9 +6,14 @@ import { MAX_KEY_BYTES, toKey } from "../base/keyrange.js";
 import { Entry, type Listed } from "../entry.js";
 import { HoldExceededError, HoldNotFoundError, ScribeError, checkArgument } from "../errors.js";
 import { type Settled, unwrap } from "./ledger.js";
-import { HELD_SUFFIX, MAX_TIMEOUT_MS, isEarlyVoid, parseEntry } from "./parse.js";
 import {
+  HELD_SUFFIX,
+  MAX_TIMEOUT_MS,
   type RequestedAdd,
+  isEarlyVoid,
+  parseEntry,
+} from "./parse.js";
+import {
   type Transfer,
   type TransferAdd,
   type TransferOptions,

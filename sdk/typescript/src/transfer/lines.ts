@@ -40,7 +40,7 @@ export interface LineTransfer {
   transferKey?: string;
   /** Set if that transfer is a step of a hold. */
   hold?: HoldStep["action"];
-  /** The accounts that a capture pays. */
+  /** The keys of a capture's payments. Only the payer's line has them. */
   payees?: string[];
 }
 
@@ -60,15 +60,16 @@ export async function findTransfers(
     const place = seq - firstAddSeq(record, entry.record.seq);
     const add = place < 0n ? undefined : record.adds.at(Number(place));
     const isClaimed = add && toByteString(add.key) === key && add.amount === amount;
-    return isClaimed ? describe(toText(entry.record.key), record) : undefined;
+    return isClaimed ? describe(toText(entry.record.key), record, place) : undefined;
   });
 }
 
-function describe(transferKey: string, { hold, adds }: TransferRecord): LineTransfer {
-  if (!hold) return { transferKey };
-  if (hold.action !== "capture") return { transferKey, hold: hold.action };
-  const credits = adds.slice(2).filter(({ amount }) => amount > 0n);
-  return { transferKey, hold: hold.action, payees: [...new Set(credits.map(({ key }) => key))] };
+function describe(transferKey: string, record: TransferRecord, place: bigint): LineTransfer {
+  const hold = record.hold?.action;
+  // A payee's statement does not name the other payees.
+  const isPayerOfCapture = hold === "capture" && place === 1n;
+  const payees = isPayerOfCapture && record.adds.slice(2).map(({ key }) => key);
+  return { transferKey, ...(hold && { hold }), ...(payees && { payees }) };
 }
 
 /** Returns the last entry before a line that has the type of a record. An encrypted one does not. */

@@ -1,11 +1,10 @@
 // The only parser of a transfer's record: docs/reference/format/transfer.md#the-record.
 
-import { balanceOf } from "../balance.js";
+import { type Addition, balanceOf } from "../balance.js";
 import { toExactText } from "../base/bytes.js";
 import { serializable } from "../base/serialize.js";
 import type { Entry } from "../entry.js";
 import { checkArgument } from "../errors.js";
-import type { RequestedAdd } from "./request.js";
 
 export const RECORD_TYPE = "application/json;kind=transfer";
 export const HELD_SUFFIX = "+held";
@@ -13,6 +12,12 @@ export const MAX_TIMEOUT_MS = 100 * 365 * 24 * 60 * 60 * 1000;
 const DECLINE_CODES = ["bound_violated", "integer_overflow", "key_not_found", "voided"] as const;
 const HOLD_ACTIONS = ["reserve", "capture", "void"] as const;
 const SALT = /^[0-9a-f]{32}$/i;
+
+/** A validated add. */
+export interface RequestedAdd extends Addition {
+  key: string;
+  ifExists: boolean;
+}
 
 /** Why a transfer was declined. With `voided`, a hold was voided before its reservation arrived. */
 export interface DeclineReason {

@@ -12,11 +12,12 @@ import {
   type DeclineReason,
   RECORD_TYPE,
   type HoldStep,
+  type RequestedAdd,
   type TransferRecord,
   isEarlyVoid,
   parseEntry,
 } from "./parse.js";
-import { type RequestedAdd, type TransferRequest, findOwnDecline } from "./request.js";
+import { type TransferRequest, findOwnDecline } from "./request.js";
 
 /** What a stored value means for a request. */
 export type Verdict =

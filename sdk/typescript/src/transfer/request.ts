@@ -1,6 +1,6 @@
 // Validates a transfer: docs/reference/format/transfer.md#the-request.
 
-import { type Addition, type Amount, type BalanceBounds, toAddition } from "../balance.js";
+import { type Amount, type BalanceBounds, toAddition } from "../balance.js";
 import type { CallOptions } from "../base/async.js";
 import { type ByteString, type Data, toData } from "../base/bytes.js";
 import { parseJson } from "../base/json.js";
@@ -8,7 +8,7 @@ import { toKey } from "../base/keyrange.js";
 import { InvalidArgumentError, checkArgument } from "../errors.js";
 import { checkSubject, stringify } from "../operation.js";
 import { checkArray, checkOptions } from "../options.js";
-import type { DeclineReason, HoldStep } from "./parse.js";
+import type { DeclineReason, HoldStep, RequestedAdd } from "./parse.js";
 
 const DATA_SUFFIX = "/data";
 const TOO_DEEP = "a transfer's data is nested too deeply";
@@ -36,12 +36,6 @@ export interface Transfer {
 }
 
 export type TransferOptions = Pick<Transfer, "data" | "subject"> & CallOptions;
-
-/** A validated add. */
-export interface RequestedAdd extends Addition {
-  key: string;
-  ifExists: boolean;
-}
 
 /** A validated transfer. */
 export interface TransferRequest {
