@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"time"
@@ -119,8 +120,9 @@ func (l *transferList) closeReservation(ctx context.Context, h *holdClosing, t *
 	t.batch = l.c.newListedBatch(ctx, t.applyingOps())
 	receipt, err := l.sendAlone(ctx, t)
 	l.settleApplying(t, receipt, err)
-	if t.rejection != nil {
+	if rejection, ok := errors.AsType[*Error](err); ok && t.rejection != nil {
 		// A decline would use up the only key under which the money can be released.
+		rejection.Key = t.rejection.Key // The caller has not seen the batch that OpIndex refers to.
 		t.fail(err)
 	}
 }

@@ -14,9 +14,18 @@ import (
 // A TransferFile is the content of a file for scribe pay.
 type TransferFile struct {
 	Transfers []client.Transfer
-	Lines     []int // the line on which each transfer starts
-	Withheld  int   // the transfers in the output of scribe reconcile that must not be submitted
-	Unsettled int   // those of them that are not declines, and so need an operator
+	Holds     map[int]*HoldStep // by index in Transfers, for those that are calls of a hold
+	Lines     []int             // the line on which each transfer starts
+	Withheld  int               // the transfers in the output of scribe reconcile that must not be submitted
+	Unsettled int               // those of them that are not declines, and so need an operator
+}
+
+// SetHold makes the transfer with the given index a call of a hold.
+func (f *TransferFile) SetHold(index int, step *HoldStep) {
+	if f.Holds == nil {
+		f.Holds = make(map[int]*HoldStep)
+	}
+	f.Holds[index] = step
 }
 
 // ParseTransfers parses a sequence of JSON objects, which are transfers or lines of scribe reconcile.
@@ -96,13 +105,21 @@ func (f *TransferFile) addObject(object value) error {
 	if err != nil {
 		return err
 	}
+	if fields.Hold != nil {
+		step, err := fields.Hold.toStep()
+		if err != nil {
+			return err
+		}
+		f.SetHold(len(f.Transfers), step)
+	}
 	f.Transfers = append(f.Transfers, transfer)
 	f.Lines = append(f.Lines, line)
 	return nil
 }
 
 type transferFields struct {
-	Key  string `json:"key"`
+	Key  string      `json:"key"`
+	Hold *holdFields `json:"hold"`
 	Adds []struct {
 		Key      string  `json:"key"`
 		IfExists bool    `json:"if_exists"`

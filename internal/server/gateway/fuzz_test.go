@@ -55,6 +55,23 @@ var callSeeds = map[string]struct{ valid, invalid []string }{
 			`{"transfers":[{"key":"t/1","adds":[{"key":"a","amount":"-5"},{"key":"b","amount":"5"}],"data":"{"}]}`,
 		},
 	},
+	"reserve": {
+		valid: []string{`{"key":"t/1","debit":{"key":"a","amount":"-5","min":"0"},"timeout_seconds":60,"data":"{}","subject":"s"}`},
+		invalid: []string{
+			`{"key":"t/1","debit":{"key":"a","amount":"-5"}}`,
+			`{"key":"t/1","debit":{"key":"a","amount":"-5"},"timeout_seconds":18446744074}`,
+			`{"key":"t/1","debit":{"key":"a","amount":"5"},"timeout_seconds":60}`,
+			`{"key":"t/1","timeout_seconds":60}`,
+		},
+	},
+	"capture": {
+		valid:   []string{`{"key":"t/1","adds":[{"key":"b","amount":"5"}]}`},
+		invalid: []string{`{"key":"t/1","adds":[]}`, `{"key":"t/1","adds":[{"key":"b+held","amount":"5"}]}`},
+	},
+	"void": {
+		valid:   []string{`{"key":"t/1"}`},
+		invalid: []string{`{}`, `{"key":"t/1+close"}`},
+	},
 	"batch": {
 		valid: []string{
 			`{"idempotency_key":"i","ops":[{"op":"put","key":"k","value_b64":"/w==","content_type":"a/b","subject":"s","if_match":"7"}]}`,

@@ -35,6 +35,57 @@ paths:
             application/json:
               schema: {$ref: '#/components/schemas/TransferResponse'}
         default: {$ref: '#/components/responses/Failure'}
+  /verified/reserve:
+    post:
+      tags: [Verified]
+      operationId: reserveHold
+      summary: Hold an amount of an account
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/ReserveRequest'}
+      responses:
+        '200':
+          description: The verified result.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/TransferResult'}
+        default: {$ref: '#/components/responses/Failure'}
+  /verified/capture:
+    post:
+      tags: [Verified]
+      operationId: captureHold
+      summary: Pay all or part of a hold, and return the rest
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/CaptureRequest'}
+      responses:
+        '200':
+          description: The verified result.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/TransferResult'}
+        default: {$ref: '#/components/responses/Failure'}
+  /verified/void:
+    post:
+      tags: [Verified]
+      operationId: voidHold
+      summary: Return the whole amount of a hold
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/VoidRequest'}
+      responses:
+        '200':
+          description: The verified result.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/TransferResult'}
+        default: {$ref: '#/components/responses/Failure'}
   /verified/batch:
     post:
       tags: [Verified]
@@ -199,9 +250,34 @@ components:
       additionalProperties: true
       required: [code, key]
       properties:
-        code: {type: string, description: "One of bound_violated, integer_overflow and key_not_found."}
-        key: {type: string}
+        code: {type: string, description: "One of bound_violated, integer_overflow, key_not_found and voided."}
+        key: {type: string, description: "Of the add that failed. It is empty with voided."}
         balance: {type: string, description: "Before the add."}
+    ReserveRequest:
+      type: object
+      additionalProperties: false
+      required: [key, debit, timeout_seconds]
+      properties:
+        key: {type: string, description: "The key of the hold, under the records prefix of a book."}
+        debit: {$ref: '#/components/schemas/TransferAdd'}
+        timeout_seconds: {type: integer, format: int64, description: "The time until scribe holds expire may void the hold."}
+        data: {type: string, description: "A JSON text to store with the record."}
+        subject: {type: string, description: "Encrypt the data for this subject, so that it can be erased."}
+    CaptureRequest:
+      type: object
+      additionalProperties: false
+      required: [key, adds]
+      properties:
+        key: {type: string, description: "The key of the hold."}
+        adds: {type: array, items: {$ref: '#/components/schemas/TransferAdd'}, description: "The payments, which sum to a positive amount. If one fails, the call gets an error and the hold stays open."}
+        data: {type: string, description: "A JSON text to store with the record."}
+        subject: {type: string, description: "Encrypt the data for this subject, so that it can be erased."}
+    VoidRequest:
+      type: object
+      additionalProperties: false
+      required: [key]
+      properties:
+        key: {type: string, description: "The key of the hold."}
     BatchRequest:
       type: object
       additionalProperties: false
@@ -420,6 +496,8 @@ components:
         detail: {type: string}
         outcome_unknown: {type: boolean, description: "A write may have been applied."}
         op_index: {type: integer, format: int32, description: "The operation that was rejected."}
+        rule: {type: string, description: "With rule_violated, the account rule that the call breaks."}
+        key: {type: string, description: "The key that breaks the rule, or that of a capture's rejected add."}
         seq: {type: integer, format: int64, description: "The version that caused a proven rejection."}
         balance: {type: string, description: "Before an add whose rejection is proven."}
         coverage: {$ref: '#/components/schemas/Coverage'}

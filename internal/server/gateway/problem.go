@@ -22,6 +22,8 @@ const (
 	codeRequestTooLarge    client.Code = "request_too_large"
 	codeResponseTooLarge   client.Code = "response_too_large"
 	codeMethodNotAllowed   client.Code = "method_not_allowed"
+	codeHoldNotFound       client.Code = "hold_not_found"
+	codeHoldExceeded       client.Code = "hold_exceeded"
 )
 
 // nothingWritten ends the error of a call that has sent no write.
@@ -34,6 +36,8 @@ type problem struct {
 	Detail         string           `json:"detail"`
 	OutcomeUnknown bool             `json:"outcome_unknown,omitempty"`
 	OpIndex        *int             `json:"op_index,omitempty"`
+	Rule           string           `json:"rule,omitempty"`
+	Key            string           `json:"key,omitempty"`
 	Seq            *uint64          `json:"seq,omitempty"`
 	Balance        string           `json:"balance,omitempty"`
 	Coverage       *coverage        `json:"coverage,omitempty"`
@@ -90,6 +94,10 @@ func classify(err error) *problem {
 		p.Status, p.Code = http.StatusServiceUnavailable, codeInconclusive
 	case isFromLedger:
 		p.describeRejection(rejection)
+	case errors.Is(err, client.ErrHoldNotFound):
+		p.Status, p.Code = http.StatusNotFound, codeHoldNotFound
+	case errors.Is(err, client.ErrHoldExceeded):
+		p.Status, p.Code = http.StatusConflict, codeHoldExceeded
 	case errors.Is(err, client.ErrInvalidCursor):
 		p.Status, p.Code = http.StatusBadRequest, client.CodeBadRequest
 	case errors.Is(err, client.ErrTooLarge):
@@ -115,6 +123,9 @@ func (p *problem) describeRejection(e *client.Error) {
 	p.retryAfter = e.RetryAfter()
 	if e.HasOpIndex {
 		p.OpIndex = &e.OpIndex
+	}
+	if e.Code == client.CodeRuleViolated {
+		p.Rule, p.Key = e.Rule, e.Key
 	}
 	p.Proven = calljson.ToProven(e.Proven)
 	if p.Proven == nil {

@@ -69,6 +69,9 @@ func newServer(c *client.Client, opts Options) *server {
 	s.metrics = newMetrics(opts, s.calls, s.turns)
 	s.routes = map[string]route{
 		routePrefix + "transfer": s.submitTransfers,
+		routePrefix + "reserve":  s.reserveHold,
+		routePrefix + "capture":  s.captureHold,
+		routePrefix + "void":     s.voidHold,
 		routePrefix + "batch":    s.writeBatch,
 		routePrefix + "get":      s.readKeys,
 		routePrefix + "range":    s.readRange,
