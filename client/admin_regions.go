@@ -159,11 +159,17 @@ func (c *Client) Failback(ctx context.Context, order []byte) error {
 // access key, and does not verify its receipt, which has no time.
 func (c *Client) Reconcile(ctx context.Context, ops []BatchOp, claims []byte, idempotencyKey string) (BatchReceipt, error) {
 	wire := make([]wireOp, len(ops))
-	for i := range ops {
-		wire[i] = ops[i].toWire()
-		wire[i].ContentType = ops[i].ContentType // A reconciled balance keeps its commitment.
+	commitments := map[int]string{}
+	for i, op := range ops {
+		// A reconciled balance keeps its commitment, which the syntax of an add cannot express.
+		if op.Op == OpAdd && op.ContentType != "" {
+			commitments[i] = op.ContentType
+			op.ContentType = ""
+		}
+		wire[i] = op.toWire()
+		wire[i].ContentType = op.ContentType
 	}
-	body, err := json.Marshal(map[string]any{"claims": claims, "batch": map[string]any{"ops": wire}})
+	body, err := json.Marshal(map[string]any{"claims": claims, "commitments": commitments, "batch": map[string]any{"ops": wire}})
 	if err != nil {
 		return BatchReceipt{}, err
 	}

@@ -128,10 +128,24 @@ func protectTransfers(cmd *ledger.Command) error {
 	return nil
 }
 
+// restoreCommitments lets a client prove its adds when it repeats a write that has been reconciled.
+func restoreCommitments(ops []ledger.WriteOp, commitments map[int]string) error {
+	for i, contentType := range commitments {
+		isAdd := i >= 0 && i < len(ops) && ops[i].Add != nil
+		if !isAdd || !integer.IsBalance(contentType) {
+			return badRequest("each commitment must be the content type of a balance, and belong to an add")
+		}
+		ops[i].ContentType = contentType
+	}
+	return nil
+}
+
 func decodeReconciled(e *expansion, cmd *ledger.Command, body []byte, limits request.Limits) (batch request.Batch, err error) {
 	var in struct {
 		Claims []byte          `json:"claims"`
 		Batch  json.RawMessage `json:"batch"`
+		// Commitments has the content types that adds had in the lost region, by their index in the batch.
+		Commitments map[int]string `json:"commitments"`
 	}
 	if json.Unmarshal(body, &in) != nil || in.Batch == nil {
 		return batch, badRequest("invalid reconcile request; use scribe reconcile")
@@ -143,6 +157,9 @@ func decodeReconciled(e *expansion, cmd *ledger.Command, body []byte, limits req
 	cmd.Ops, cmd.Checks = batch.Ops, batch.Checks
 	if len(cmd.Ops) == 0 {
 		return batch, badRequest("a reconcile request must have a put or a delete")
+	}
+	if err := restoreCommitments(cmd.Ops, in.Commitments); err != nil {
+		return batch, err
 	}
 	size := 0
 	for _, op := range cmd.Ops {

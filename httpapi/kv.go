@@ -302,7 +302,9 @@ func (h kvHandler) completeCommand(c *call, ri *requestInfo, cmd *ledger.Command
 	ri.setSubjectRules(cmd, c.auth.tenant())
 	c.auth.setPrincipal(cmd)
 	cmd.RowMeter = &c.usage.expansion
-	cmd.CommitsAdds, cmd.IsRerun = cmd.IsBatch && c.req.wantsCommitments(), len(ri.Header[rerunHeader]) > 0
+	isReconciled := cmd.IgnoresErasures // Its adds keep the commitments to their original requests.
+	cmd.CommitsAdds = cmd.IsBatch && !isReconciled && c.req.wantsCommitments()
+	cmd.IsRerun = len(ri.Header[rerunHeader]) > 0
 	if cmd.Retention, err = h.opt.keyRetention(ri.Header); err != nil {
 		return err
 	}

@@ -62,10 +62,10 @@ safe to repeat, and a write that its client has retried is skipped. After severa
 failovers, their tails are processed oldest first. The command requires an access
 key with the admin role.
 
-Erasures, legal holds, and changes of access keys, tenants and indexes are never
-appended. If the tail has one, or another write that the choice covers but that
-cannot be appended, the command appends the rest and exits with 1. Repeat those
-writes yourself, and then add --accept-skipped.
+Erasures, legal holds, and changes of access keys, tenants, indexes and account
+rules are never appended. If the tail has one, or another write that the choice
+covers but that cannot be appended, the command appends the rest and exits with 1.
+Repeat those writes yourself, and then add --accept-skipped.
 
 A transfer whose balances have changed is never appended. --transfers writes the
 applied ones to files for scribe pay, in their order and with their keys, bounds
@@ -148,7 +148,8 @@ func (r *reconcileCmd) countSkipped(counts reconcile.Counts) {
 		return
 	}
 
-	states := []reconcile.State{reconcile.KeyChange, reconcile.IndexChange, reconcile.SubjectChange, reconcile.Uncertain}
+	states := []reconcile.State{reconcile.KeyChange, reconcile.IndexChange, reconcile.SubjectChange, reconcile.Uncertain,
+		reconcile.RulesChange, reconcile.RuleViolated}
 	if r.choice == reconcile.All {
 		// The keys of these writes have changed, so the other choice asks to leave them out.
 		states = append(states, reconcile.BalanceConflict, reconcile.SubjectConflict)
@@ -353,6 +354,10 @@ func (r *reconcileCmd) processTail(ctx context.Context, c *client.Client, t *rec
 			r.printWarning("an index change on the old members is NOT in effect here: %s at %s; repeat it with scribe index",
 				describeIndexChange(row), row.Time.Format(time.RFC3339))
 		}
+		if row.State == reconcile.RulesChange {
+			r.printWarning("a change of account rules on the old members is NOT in effect here: %s %s at %s; repeat it with scribe accounts",
+				row.Op, humanize.Key(row.Key()), row.Time.Format(time.RFC3339))
+		}
 		if row.State == reconcile.SubjectChange {
 			r.warnOfSubjectChange(ctx, c, row)
 		}
@@ -481,6 +486,8 @@ func (r *reconcileCmd) printSummary(ctx context.Context, t *reconcile.Tail, coun
 			"review them, and include them with --ignore-unknown-reads"},
 		{reconcile.KeyChange, "KEY CHANGES, which are never appended"},
 		{reconcile.IndexChange, "indexes that were added or dropped, which is never repeated"},
+		{reconcile.RulesChange, "CHANGES OF ACCOUNT RULES, which are never appended; --json shows them"},
+		{reconcile.RuleViolated, "not appended, because they break this ledger's account rules; repeat any lost change of the rules, and then this command"},
 		{reconcile.SubjectConflict, "UNENCRYPTED VALUES of keys that have since been given a subject, which are never appended"},
 		{reconcile.BalanceConflict, "BATCHES WITH A CHANGED BALANCE, which are never appended; --json shows the amounts and idempotency keys with which to send them again; " +
 			"submit a transfer again under its own key instead, as with scribe pay, for which --transfers DIR writes files"},

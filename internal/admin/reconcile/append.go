@@ -66,7 +66,7 @@ func (t *Tail) Append(ctx context.Context, choice Choice, visit func(*Row) error
 	}
 	d := Decision{Choice: choice, Origin: t.Origin, NodeID: t.NodeID, From: t.Common, Size: t.Size, Root: t.Root}
 	switch same := before != nil && before.Choice == choice && before.Root == t.Root; {
-	case same && before.Done && (!t.IgnoresUnknownReads || before.Counts[Uncertain] == 0):
+	case same && before.Done && before.Counts[RuleViolated] == 0 && (!t.IgnoresUnknownReads || before.Counts[Uncertain] == 0):
 		return t.Show(ctx, visit)
 	case !same && choice != None:
 		if err := t.storeJSON(ctx, t.names.choiceKey(), d, client.Condition{}); err != nil {
@@ -77,6 +77,10 @@ func (t *Tail) Append(ctx context.Context, choice Choice, visit func(*Row) error
 		return nil, err
 	}
 	p, err := t.newPass(ctx, choice)
+	if err != nil {
+		return nil, err
+	}
+	p.planner.books, err = loadBooks(ctx, t.client)
 	if err != nil {
 		return nil, err
 	}
@@ -103,6 +107,12 @@ func (p *pass) appendWindow(ctx context.Context, choice Choice, window []*write)
 			err = p.writeLarge(ctx, &steps[0])
 		}
 		switch {
+		case isRejectedByBook(err) && len(steps) > 1:
+			limit, err = len(steps)/2, nil
+		case isRejectedByBook(err):
+			// The states of the later writes of its keys change too.
+			p.planner.rejected[steps[0].seq()] = true
+			keys, err = p.refreshStates(ctx, window)
 		case client.IsCode(err, client.CodePreconditionFailed, client.CodeKeyNotFound, client.CodeIdempotencyMismatch) && replans < maxReplans:
 			replans++
 			planned := keys
@@ -130,6 +140,7 @@ func (p *pass) writeBatch(ctx context.Context, steps []step) error {
 	}
 	for _, s := range steps { // last, because claims count only the writes
 		ops = append(ops, s.checks...)
+		ops = append(ops, s.guards...)
 	}
 	receipt, err := p.send(ctx, ops, claims, "")
 	if err != nil {

@@ -64,6 +64,10 @@ const (
 	KeyChange State = "key_change"
 	// IndexChange adds or drops an index.
 	IndexChange State = "index_change"
+	// RulesChange sets or drops the rules of a book.
+	RulesChange State = "rules_change"
+	// RuleViolated is in a batch that the ledger's account rules have rejected. The next run tries it again.
+	RuleViolated State = "rule_violated"
 	// SubjectChange erases a subject, or changes the legal hold of a subject or a tenant.
 	SubjectChange State = "subject_change"
 	// Expiry records that values have expired, or that expiry has closed a period or was resumed.

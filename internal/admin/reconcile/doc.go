@@ -24,6 +24,8 @@
 //     it was looked up. A transaction also has the condition that its reads are unchanged (reads.go).
 //   - With any choice, a balance is appended only on top of the version that it was derived from.
 //     A transfer's record likewise never replaces a newer version, and is never replaced.
+//   - In a book, a transfer's balances are appended as the adds of its record (books.go). A write that
+//     breaks the book's rules is skipped, and holds back the later writes of its balances.
 //   - The versions of a key are appended in order. The ledger's own entries are never appended.
 //   - Only one window of values is in memory at a time.
 package reconcile

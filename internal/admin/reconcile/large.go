@@ -41,7 +41,7 @@ func (p *pass) writeLarge(ctx context.Context, s *step) error {
 			}
 		}
 		once := fmt.Sprintf("%x", sha256.Sum256([]byte(p.names.companionKey(&in.Origin))))
-		if receipt, err = p.send(ctx, slices.Concat(s.versions, s.checks), p.appendClaim(nil, s, 0), once); client.IsCode(err, client.CodeBatchTooLarge) {
+		if receipt, err = p.send(ctx, slices.Concat(s.versions, s.checks, s.guards), p.appendClaim(nil, s, 0), once); client.IsCode(err, client.CodeBatchTooLarge) {
 			return fmt.Errorf("a batch of %d operations cannot be appended atomically: %w; raise limits.max_batch_ops or limits.max_batch_bytes",
 				len(s.versions), err)
 		} else if err != nil {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/payments/accounts"
 	"github.com/scribe-ledger/scribe/ledger/command"
 )
 
@@ -45,12 +46,15 @@ type planner struct {
 	reads     *readSet
 	// For each key, the leaf hash of its last row that an earlier run or an earlier tail has appended.
 	lastReconciled map[string]string
+
+	books    *accounts.Table // of the surviving ledger
+	rejected map[uint64]bool // the writes that have broken the rules of those books, by first seq
 }
 
 func newPlanner(reads *readSet) *planner {
 	return &planner{reads: reads, retried: map[uint64]bool{}, declined: map[uint64]bool{}, lastRetry: map[string]uint64{}, held: map[string]uint64{},
 		lastKeyed: map[string]uint64{}, changes: map[string]int{}, lastLinkedRetry: map[string]uint64{}, skipped: map[string]uint64{},
-		lastReconciled: map[string]string{}}
+		lastReconciled: map[string]string{}, rejected: map[uint64]bool{}}
 }
 
 // noteRetry records that the client repeated w after the histories diverged. isLinked indicates
@@ -129,6 +133,8 @@ func (p *planner) classify(w *write, keys map[string]*keyState) State {
 		state, omitted = Superseded, p.skipped
 	case hasRow(func(r *Row, key *keyState) bool { return r.isPlainPut() && key.hasSubject && key.since != nil }):
 		state = SubjectConflict
+	case p.rejected[w.seq()]:
+		state = RuleViolated
 	case p.reads.isStale(w) || hasRow(hasChanged):
 		state = Conflict
 	case w.seq() >= p.reads.known:
@@ -149,6 +155,7 @@ type step struct {
 	companions []companion      // one for each row
 	versions   []client.BatchOp // one for each row whose companion is not void
 	checks     []client.BatchOp // of the reads of a transaction
+	guards     []client.BatchOp // checks that keys are unchanged, for versions that have another condition
 }
 
 // planBatch returns the next batch, of at most limit writes. It performs no I/O.
@@ -183,6 +190,7 @@ func (p *planner) planStep(choice Choice, w *write, keys map[string]*keyState, l
 		}
 	}
 	s := step{write: w}
+	adds := findAdds(p.books, w)
 	if choice == Unchanged {
 		s.checks = p.reads.checksOf(w)
 	}
@@ -200,7 +208,14 @@ func (p *planner) planStep(choice Choice, w *write, keys map[string]*keyState, l
 		version := client.BatchOp{Op: r.Op, Key: r.Key(), Value: r.Value, ContentType: r.ContentType}
 		// The lost region knew this subject, so the write has opted out of it.
 		version.NoSubject = r.isPlainPut() && (key.hasSubject || key.isEncryptedInTail)
-		if choice == Unchanged || r.isMoney(key) || p.canBeSuperseded(w, r.Key()) {
+		if add, isAdd := adds[r]; isAdd {
+			version = add
+		}
+		switch {
+		case version.If == client.IfExists():
+			// The book demands the condition that the record states, and an op has only one.
+			s.guards = append(s.guards, client.BatchOp{Op: client.OpCheck, Key: r.Key(), If: client.IfUnchangedSince(key.next)})
+		case choice == Unchanged || r.isMoney(key) || p.canBeSuperseded(w, r.Key()):
 			version.If = client.IfUnchangedSince(key.next)
 		}
 		s.versions, live[key] = append(s.versions, version), r.Op == client.OpPut

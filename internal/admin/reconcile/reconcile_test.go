@@ -59,6 +59,9 @@ type fork struct {
 	tail   *Tail
 	before func() error // called before each write by tail
 
+	connect     func(client.Options) *client.Client
+	lostEntries []*client.Entry // precede the lost writes in tailOf
+
 	failovers int          // selects the former cluster in tailOf
 	received  atomic.Int64 // response bytes read by tail
 }
@@ -90,7 +93,7 @@ func newFork(t *testing.T, common, lost, since string) *fork {
 		KeyStore:    objstore.NewMem(objstore.MemOptions{}),
 		EditOptions: func(_ *node.Options, api *httpapi.Options) { api.MaxBatchBytes = largePadding },
 	})
-	f.node, f.user = server.Node, server.Client
+	f.node, f.user, f.connect = server.Node, server.Client, server.Connect
 	f.must(f.node.ConfirmUpgrade(t.Context()))
 	f.write(common)
 	found := f.tailOf(lost)
@@ -127,6 +130,9 @@ func (f *fork) tailOf(lost string) recovery.FoundTail {
 	}
 	for e, err := range f.user.Entries(f.Context(), client.EntriesOptions{Stored: true}) {
 		f.must(err)
+		add(e.Key, e.Value, e.Op == client.OpPut, e.Time.UnixMicro(), e)
+	}
+	for _, e := range f.lostEntries {
 		add(e.Key, e.Value, e.Op == client.OpPut, e.Time.UnixMicro(), e)
 	}
 	var keyed []*manifest.KeyedWrite

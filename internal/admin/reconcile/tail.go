@@ -11,6 +11,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/cluster/recovery"
+	"github.com/scribe-ledger/scribe/internal/payments/accounts"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/ledger/command"
 )
@@ -121,6 +122,8 @@ func (t *Tail) initialState(e *recovery.TailEntry) State {
 			return Expiry
 		}
 		return KeyChange
+	case e.Principal == accounts.Principal:
+		return RulesChange
 	case below(t.Reserved), below(t.reserved), below(Prefix):
 		return Reserved
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"slices"
+	"strings"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/payments/integer"
@@ -26,7 +27,9 @@ const (
 
 // A Transfer is the content of a lost transfer, in the form that scribe pay reads.
 type Transfer struct {
-	Key  string          `json:"key"`
+	Key string `json:"key"`
+	// Hold marks a call of a hold. Key is then the hold's key, and Adds has only those that its caller gives.
+	Hold *transfer.Hold  `json:"hold,omitempty"`
 	Adds []transfer.Add  `json:"adds"`
 	Data json.RawMessage `json:"data,omitempty"`
 	// Withheld is the group, unless that is GroupPay. The field makes scribe pay reject the transfer.
@@ -48,10 +51,24 @@ func describeTransfers(w *write, deferred deferredAccounts) {
 		} else if err == nil {
 			group = deferred.place(record.Adds, classifyTransfer(record, r, w.rows[i+1:]))
 		}
-		r.Transfer = &Transfer{Key: r.Key(), Adds: record.Adds, Data: record.Data}
+		r.Transfer = &Transfer{Key: r.Key(), Hold: record.Hold, Adds: record.Adds, Data: record.Data}
+		if err == nil {
+			r.Transfer.reduceToCall(record)
+		}
 		if group != GroupPay {
 			r.Transfer.Withheld = group
 		}
+	}
+}
+
+// reduceToCall removes what a client derives when it repeats the step of a hold in a valid record.
+func (t *Transfer) reduceToCall(record *transfer.Record) {
+	switch {
+	case record.IsReservation():
+		t.Adds = record.Adds[:1]
+	case record.IsClosing():
+		t.Key = strings.TrimSuffix(t.Key, transfer.CloseSuffix)
+		t.Adds = record.Payments()
 	}
 }
 
