@@ -115,13 +115,14 @@ func detailedExitCode(err error) int {
 	case client.Refused(err), tlsHint(err) != "", errors.Is(err, context.Canceled):
 		return exitFailure
 	case errors.Is(err, errNoKeys), errors.Is(err, errNoIndex), errors.Is(err, errNoAccounts), errors.Is(err, errExpiryReceipt),
+		errors.Is(err, client.ErrHoldNotFound),
 		client.IsCode(err, client.CodeKeyNotFound, client.CodeVersionNotFound, client.CodeAccessKeyNotFound, client.CodeTenantNotFound, "member_not_found",
 			client.CodeIdempotencyKeyNotFound, client.CodeIndexNotFound, client.CodeErased, client.CodeSubjectNotFound):
 		return exitNotFound
-	case errors.Is(err, errNotTransferred), errors.Is(err, errUnbalanced),
+	case errors.Is(err, errNotTransferred), errors.Is(err, errUnbalanced), errors.Is(err, client.ErrHoldExceeded),
 		errors.Is(err, errHeld), errors.Is(err, errTenantReadable), client.IsCode(err, client.CodeLegalHold, client.CodeSubjectRequired, client.CodeValueErased,
 			client.CodePreconditionFailed, client.CodeIdempotencyMismatch, client.CodeAttemptCancelled, client.CodeSubjectAmbiguous,
-			client.CodeBoundViolated, client.CodeIntegerOverflow, client.CodeNotAnInteger, client.CodeAddToSubject,
+			client.CodeBoundViolated, client.CodeIntegerOverflow, client.CodeNotAnInteger, client.CodeAddToSubject, client.CodeRuleViolated,
 			client.CodeAccessKeyConflict, client.CodeTenantConflict, client.CodeTenantExists,
 			client.CodeSigningKeyConflict, "membership_conflict", client.CodeIndexConflict):
 		return exitConflict

@@ -17,10 +17,11 @@ import (
 var (
 	// endlessCommands run until they are stopped. Each has the start of its notice of dropped lines.
 	endlessCommands = map[string]string{
-		"gateway":           `{"time":`,
-		"forward":           `{"time":`,
-		"watch":             "scribe: warning: dropped log lines",
-		"audit --follow=1m": "scribe: warning: dropped log lines",
+		"gateway":                  `{"time":`,
+		"forward":                  `{"time":`,
+		"watch":                    "scribe: warning: dropped log lines",
+		"holds/expire --follow=1m": "scribe: warning: dropped log lines",
+		"audit --follow=1m":        "scribe: warning: dropped log lines",
 	}
 	// finiteCommands end by themselves.
 	finiteCommands = strings.Fields(`
@@ -34,7 +35,8 @@ var (
 	subject/records subject/release subject/restore subject/rotate-master subject/show tamper-demo tenant tenant/close
 	tenant/create tenant/expire tenant/hold tenant/list tenant/release tenant/resume-expiry tenant/retention
 	tenant/show tier tier/copy tier/evict tier/status transfer trust trust/accept-loss trust/forget trust/show upgrade
-	upgrade/confirm verify version`)
+	upgrade/confirm verify version
+	accounts accounts/drop accounts/set accounts/show holds holds/capture holds/expire holds/reserve holds/void`)
 )
 
 func newLoggingApp(stdout, stderr io.Writer) *app {
@@ -105,7 +107,7 @@ func TestEndlessCommandsOutlastStalledLog(t *testing.T) {
 				a := newLoggingApp(io.Discard, stderr)
 				var libraries io.Writer
 				a.env.log.redirectLibraries = func(w io.Writer) { libraries = w }
-				prepareLine(t, a, strings.Fields(line))
+				prepareLine(t, a, strings.Fields(strings.ReplaceAll(line, "/", " ")))
 				if a.out.stdout != io.Discard {
 					t.Error("standard output is queued")
 				}

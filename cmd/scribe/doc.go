@@ -16,6 +16,7 @@
 //	connect   endpoints, credentials, login, contexts and --bucket
 //	read      get, history, range, entries and watch, their filters, and readers
 //	write     put, del, add, batch and outcome, and pay, which submits transfers
+//	holds     reserve, capture, void and expire, for holds of money
 //	books     books and statement, which report on the accounts for a period
 //	index     secondary indexes
 //	bulk      import, export and migration from other databases

@@ -24,11 +24,16 @@ type trustFlags struct {
 	answerLog     string
 }
 
-func (t *trustFlags) addKeyFlags(cmd *cobra.Command) {
+// addVerifierFlags is for a command whose --state is not the trust state.
+func (t *trustFlags) addVerifierFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringArrayVar(&t.keys, "verifier-key", nil, "trusted `KEY_OR_FILE`: a verifier key, or a file of them (repeatable)")
 	f.StringVar(&t.policy, "policy", "", "C2SP tlog-policy `FILE` of the witnesses that must have cosigned")
-	f.StringVar(&t.state, "state", "", "keep the ledger's keys and latest checkpoint in `FILE`, and require consistency with them")
+}
+
+func (t *trustFlags) addKeyFlags(cmd *cobra.Command) {
+	t.addVerifierFlags(cmd)
+	cmd.Flags().StringVar(&t.state, "state", "", "keep the ledger's keys and latest checkpoint in `FILE`, and require consistency with them")
 }
 
 func (t *trustFlags) addFlags(cmd *cobra.Command) {

@@ -14,7 +14,11 @@ import (
 	"github.com/scribe-ledger/scribe/internal/admin/calljson"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/base/plaintext"
+	"github.com/scribe-ledger/scribe/internal/payments/transfer"
 )
+
+// maxFileTransfers is the limit of [client.Client.SubmitTransfers], which a file with holds keeps too.
+const maxFileTransfers = 10_000
 
 // errNotTransferred indicates that a transfer was declined or is a conflict.
 var errNotTransferred = errors.New("no money moved")
@@ -57,7 +61,8 @@ of a transfer sum to 0. The command prints one line for each transfer, in order.
 
 The transfers are decided in their order. Later ones may overtake one whose outcome
 is unknown, but none is declined for an account that the unknown one uses. FILE
-can also be the output of scribe reconcile --json.
+can also be the output of scribe reconcile --json, in which the field hold marks
+a call of scribe holds. No line is sent across such a call after a failure.
 
 With --verifier-key, each outcome is proven.`,
 		Example: `  scribe pay transfers/1 accounts/bank accounts/ann 100
@@ -68,10 +73,23 @@ With --verifier-key, each outcome is proven.`,
 	cmd.Flags().Var(&pc.min, "min", "decline if the balance of FROM would be below `N`")
 	cmd.Flags().Var(&pc.max, "max", "decline if the balance of TO would be above `N`")
 	cmd.Flags().BoolVar(&pc.ifExists, "if-exists", false, "decline unless FROM and TO exist")
-	cmd.Flags().StringVar(&pc.data, "data", "", "store this `JSON` with the transfer")
-	cmd.Flags().StringVar(&pc.subject, "subject", "", "encrypt the data for the subject `NAME`, so that it can be erased")
+	pc.addDataFlags(cmd)
 	pc.trust.addFlags(cmd)
 	return run.withClient(cmd, pc.run)
+}
+
+func (pc *payCmd) addDataFlags(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&pc.data, "data", "", "store this `JSON` with the transfer")
+	cmd.Flags().StringVar(&pc.subject, "subject", "", "encrypt the data for the subject `NAME`, so that it can be erased")
+}
+
+func checkFileFlags(cmd *cobra.Command) error {
+	for _, name := range singleTransferFlags {
+		if cmd.Flags().Changed(name) {
+			return fmt.Errorf("--%s does not apply to a file; set it in each transfer", name)
+		}
+	}
+	return nil
 }
 
 func checkPayArguments(cmd *cobra.Command, args []string) error {
@@ -79,12 +97,7 @@ func checkPayArguments(cmd *cobra.Command, args []string) error {
 	case 4:
 		return nil
 	case 1:
-		for _, name := range singleTransferFlags {
-			if cmd.Flags().Changed(name) {
-				return fmt.Errorf("--%s does not apply to a file; set it in each transfer", name)
-			}
-		}
-		return nil
+		return checkFileFlags(cmd)
 	default:
 		return errors.New("pay requires KEY FROM TO AMOUNT, or a FILE, or - for standard input")
 	}
@@ -96,10 +109,16 @@ func (pc *payCmd) run(ctx context.Context, c *client.Client, args []string) erro
 	if err != nil {
 		return err
 	}
+	return pc.submit(ctx, c, list)
+}
+
+// submit decides the transfers of list, and prints their outcomes.
+func (pc *payCmd) submit(ctx context.Context, c *client.Client, list *transferList) error {
+	pc.exit.writes = true
 	if err := pc.trust.apply(pc.env, pc.exit, c); err != nil {
 		return err
 	}
-	results, err := c.SubmitTransfers(ctx, list.Transfers)
+	results, err := list.decide(ctx, c)
 	if invalid, ok := errors.AsType[*client.InvalidTransferError](err); ok {
 		err = list.locateError(invalid.Index, fmt.Errorf("invalid transfer: %w", invalid.Err))
 	}
@@ -121,6 +140,72 @@ func (pc *payCmd) run(ctx context.Context, c *client.Client, args []string) erro
 // A transferList is the input of scribe pay. Lines is nil for the transfer of the arguments.
 type transferList calljson.TransferFile
 
+// decide is like SubmitTransfers for a list that may have calls of holds, each of which is sent by itself.
+func (l *transferList) decide(ctx context.Context, c *client.Client) ([]client.TransferResult, error) {
+	if len(l.Holds) == 0 {
+		return c.SubmitTransfers(ctx, l.Transfers)
+	}
+	if err := l.validate(); err != nil {
+		return nil, err
+	}
+
+	isUnknown := func(r client.TransferResult) bool { return r.Outcome == client.TransferUnknown }
+	var results []client.TransferResult
+	for len(results) < len(l.Transfers) {
+		part := l.decidePart(ctx, c, len(results))
+		results = append(results, part...)
+
+		if failed := slices.IndexFunc(part, isUnknown); failed >= 0 {
+			// A later part could be declined for money that the unknown transfer may still bring.
+			cause := fmt.Errorf("not sent, because an earlier line has failed: %w", part[failed].Err)
+			unsent := []client.TransferResult{{Outcome: client.TransferUnknown, Err: cause}}
+			return append(results, slices.Repeat(unsent, len(l.Transfers)-len(results))...), nil
+		}
+	}
+	return results, nil
+}
+
+func (l *transferList) validate() error {
+	if len(l.Transfers) > maxFileTransfers {
+		return fmt.Errorf("%d transfers exceed the limit of %d for one file", len(l.Transfers), maxFileTransfers)
+	}
+
+	for i := range l.Transfers {
+		validate := (*client.Transfer).Validate
+		if step := l.Holds[i]; step != nil {
+			validate = step.Validate
+		}
+		if err := validate(&l.Transfers[i]); err != nil {
+			return &client.InvalidTransferError{Index: i, Err: err}
+		}
+	}
+	return nil
+}
+
+// decidePart decides the call of a hold at the index first, or else the transfers up to the next such call.
+func (l *transferList) decidePart(ctx context.Context, c *client.Client, first int) []client.TransferResult {
+	if step := l.Holds[first]; step != nil {
+		return []client.TransferResult{step.Submit(ctx, c, &l.Transfers[first])}
+	}
+
+	end := first
+	for end < len(l.Transfers) && l.Holds[end] == nil {
+		end++
+	}
+	results, err := c.SubmitTransfers(ctx, l.Transfers[first:end])
+	if err != nil {
+		return []client.TransferResult{{Outcome: client.TransferUnknown, Err: err}}
+	}
+	return results
+}
+
+// isDeclined reports whether the transfer with the given index has failed with a decline. A declined void has
+// reached its aim, because no money is held.
+func (l *transferList) isDeclined(index int, r *client.TransferResult) bool {
+	isVoid := l.Holds[index] != nil && l.Holds[index].Action == transfer.Void
+	return r.Outcome == client.TransferDeclined && !isVoid
+}
+
 // locateError adds the line of the transfer with the given index to err, if the list is from a file.
 func (l *transferList) locateError(index int, err error) error {
 	if l.Lines == nil {
@@ -132,8 +217,8 @@ func (l *transferList) locateError(index int, err error) error {
 // readTransfers returns the transfer that the arguments describe, or those of the file that they name.
 func (pc *payCmd) readTransfers(args []string) (*transferList, error) {
 	if len(args) > 1 {
-		transfer, err := pc.parseArguments(args[0], args[1], args[2], args[3])
-		return &transferList{Transfers: []client.Transfer{transfer}}, err
+		t, err := pc.parseArguments(args[0], args[1], args[2], args[3])
+		return &transferList{Transfers: []client.Transfer{t}}, err
 	}
 	data, err := pc.env.awaitFile(args)
 	if err != nil {
@@ -162,17 +247,22 @@ func (pc *payCmd) parseArguments(key, from, to, amountText string) (client.Trans
 		// It would take money from TO, which has no minimum.
 		return client.Transfer{}, &usageError{"AMOUNT is negative; swap FROM and TO"}
 	}
-	transfer := client.Transfer{Key: key, Subject: pc.subject, Adds: []client.TransferAdd{
+	return pc.newTransfer(key, []client.TransferAdd{
 		{Key: from, Amount: new(big.Int).Neg(amount.Int), Min: pc.min.Int, IfExists: pc.ifExists},
 		{Key: to, Amount: amount.Int, Max: pc.max.Int, IfExists: pc.ifExists},
-	}}
+	})
+}
+
+// newTransfer returns a transfer with the data and the subject of the flags.
+func (pc *payCmd) newTransfer(key string, adds []client.TransferAdd) (client.Transfer, error) {
+	t := client.Transfer{Key: key, Subject: pc.subject, Adds: adds}
 	if pc.data != "" {
 		if !json.Valid([]byte(pc.data)) {
 			return client.Transfer{}, &usageError{`--data is not JSON; put a text in double quotes, as in '"text"'`}
 		}
-		transfer.Data = json.RawMessage(pc.data)
+		t.Data = json.RawMessage(pc.data)
 	}
-	return transfer, nil
+	return t, nil
 }
 
 // printTransfer prints one line, whose first word is the outcome.
@@ -190,7 +280,10 @@ func (pr *printer) printTransfer(key string, r *client.TransferResult) error {
 			fmt.Fprintf(pr.stderr, "scribe: %s: the record is proven, but the amounts are unproven\n", humanize.Key(key))
 		}
 	case client.TransferDeclined:
-		detail = fmt.Sprintf("  %s %s", humanize.Key(string(r.Reason.Code)), humanize.Key(r.Reason.Key))
+		detail = "  " + humanize.Key(string(r.Reason.Code))
+		if r.Reason.Key != "" {
+			detail += " " + humanize.Key(r.Reason.Key)
+		}
 		if r.Reason.Balance != nil {
 			detail += "  balance " + doc.Reason.Balance
 		}
@@ -205,15 +298,17 @@ func (pr *printer) printTransfer(key string, r *client.TransferResult) error {
 // because the caller must then repeat the command.
 func (l *transferList) summarize(results []client.TransferResult) error {
 	var failures []error
-	declined, conflicts := 0, 0
+	declined, conflicts, first := 0, 0, len(results)
 	for i, result := range results {
-		switch result.Outcome {
-		case client.TransferUnknown:
+		switch {
+		case result.Outcome == client.TransferUnknown:
 			failures = append(failures, l.locateError(i, result.Err))
-		case client.TransferDeclined:
+		case l.isDeclined(i, &result):
 			declined++
-		case client.TransferConflict:
+			first = min(first, i)
+		case result.Outcome == client.TransferConflict:
 			conflicts++
+			first = min(first, i)
 		}
 	}
 	isSingle := len(results) == 1
@@ -232,12 +327,12 @@ func (l *transferList) summarize(results []client.TransferResult) error {
 		return nil
 	case isSingle && declined > 0:
 		return l.locateError(0, fmt.Errorf("%w: the transfer is declined, and a new attempt needs a new key", errNotTransferred))
+	case isSingle && l.Holds[0] != nil && l.Holds[0].Action != transfer.Reserve:
+		return l.locateError(0, fmt.Errorf("%w: the hold was declined or has been closed in another way; "+
+			"scribe get shows its key, and its key followed by %s", errNotTransferred, transfer.CloseSuffix))
 	case isSingle:
 		return l.locateError(0, fmt.Errorf("%w: the key already has another transfer or value, which scribe get shows", errNotTransferred))
 	default:
-		first := slices.IndexFunc(results, func(r client.TransferResult) bool {
-			return r.Outcome == client.TransferDeclined || r.Outcome == client.TransferConflict
-		})
 		return fmt.Errorf("%w for %d of %d transfers (declined: %d, conflicts: %d); the first is on line %d",
 			errNotTransferred, declined+conflicts, len(results), declined, conflicts, l.Lines[first])
 	}

@@ -164,24 +164,25 @@ var layers = []map[string]string{
 			identity index integer ledger manifest merkle metricset nodeapi objstore percent position privacy prove quota readlog request retention runbook sign stateproof subject system threshold timeline tlog trust vfs`,
 		"internal/admin/audit": `access archive command erasure identity index manifest merkle objstore
 			plaintext segfile sign sstable stateproof system tlog trust userfile vfs wire`,
-		"internal/admin/auditfeed": "client merkle sstable tlog",
-		"internal/admin/calljson":  "client humanize integer opfield",
-		"internal/payments/books":  "client humanize integer position transfer",
-		"internal/admin/bulk":      "client datafile erasure history integer tlog userfile",
-		"internal/admin/failback":  "client dial identity merkle raft recovery transport",
-		"internal/admin/forward":   "backoff client dial history jsonenc plaintext position release sign userfile vfs",
+		"internal/admin/auditfeed":  "client merkle sstable tlog",
+		"internal/admin/calljson":   "client humanize integer opfield transfer",
+		"internal/admin/holdexpiry": "accounts client transfer userfile",
+		"internal/payments/books":   "client humanize integer position transfer",
+		"internal/admin/bulk":       "client datafile erasure history integer tlog userfile",
+		"internal/admin/failback":   "client dial identity merkle raft recovery transport",
+		"internal/admin/forward":    "backoff client dial history jsonenc plaintext position release sign userfile vfs",
 		"internal/admin/fsck": `access accounts archive bootstrap command discovery erasure humanize identity index keybackup ledger
 			manifest merkle objstore ownership raft signer sstable subject thintail tlog vfs wal`,
 		"internal/admin/inspect": `access archive bootstrap command humanize identity ledger
 			manifest objstore raft segfile sstable thintail tlog vfs wal`,
 		"internal/admin/lake":      "client history objstore spool tlog vfs",
 		"internal/admin/migrate":   "access client dial history humanize spool system tlog",
-		"internal/admin/reconcile": "access client command erasure index integer manifest merkle percent recovery system tlog transfer userfile",
+		"internal/admin/reconcile": "access accounts client command erasure index integer manifest merkle percent recovery system tlog transfer userfile",
 		"internal/storage/readonly": `access accounts archive clock condition erasure index ledger merkle metricset
 			nodeapi objstore prove quota raft sign stateproof subject tier tlog vfs`,
 	},
 	{
-		"internal/server/gateway": "calljson client erasure httpapi httpserver humanize logflow position tlog",
+		"internal/server/gateway": "calljson client erasure httpapi httpserver humanize logflow position tlog transfer",
 		"internal/admin/backup": `archive checklist client dial erasure humanize identity keybackup ledger manifest merkle node objstore
 			ownership readonly segfile sign subject system tier tlog vfs`,
 	},
@@ -200,8 +201,8 @@ var layers = []map[string]string{
 	{
 		"embedded/embeddedtest": "client embedded",
 		"cmd/scribe": `access accounts archive audit auditfeed awskms backoff backup books bootstrap bulk calljson certs checklist client
-			config cosig datafile diag dial doctor erasure evidence failback forward fsck gateway history httpapi httpserver humanize identity index inspect integer jsonfilter keybackup lake masterkey migrate objopen
-			logflow objstore plaintext position readlog readonly reconcile recovery reload segfile sign sstable subject system tlog trust userfile vfs
+			config cosig datafile diag dial doctor erasure evidence failback forward fsck gateway history holdexpiry httpapi httpserver humanize identity index inspect integer jsonfilter keybackup lake masterkey migrate objopen
+			logflow objstore plaintext position readlog readonly reconcile recovery reload segfile sign sstable subject system tlog transfer trust userfile vfs
 			wiring witness xlsx`,
 		"cmd/scribe-cluster": "certs client config diag identity signer vfs",
 		"cmd/scribe-demo":    "client diag",

@@ -1,0 +1,168 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/big"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/admin/calljson"
+	"github.com/scribe-ledger/scribe/internal/payments/transfer"
+)
+
+func newHoldsCommand(run *runner, env *environment, out *printer, exit *exitPolicy) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "holds",
+		Short: "Reserve money, and capture or void it later",
+		Long: `Holds manages holds of money, which need a book; see scribe accounts. A hold moves
+an amount from an account to the account's key followed by +held. A capture pays
+all or part of it and returns the rest, and a void returns all of it. Each step is
+safe to repeat, and prints its outcome as scribe pay does.
+
+For a legal hold, which prevents erasure, see scribe subject and scribe tenant.`,
+		Example: `  scribe holds reserve transfers/7 wallets/ann 50 --for 168h --min 0
+  scribe holds capture transfers/7 wallets/shop 30`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	newStep := func() *holdStepCmd { return &holdStepCmd{payCmd: payCmd{env: env, out: out, exit: exit}} }
+	cmd.AddCommand(newReserveCommand(run, newStep()), newCaptureCommand(run, newStep()), newVoidCommand(run, newStep()),
+		newHoldsExpireCommand(run, env, out, exit))
+	return cmd
+}
+
+// holdStepCmd implements scribe holds reserve, capture and void, each of which is a transfer.
+type holdStepCmd struct {
+	payCmd
+	timeout time.Duration
+}
+
+func newReserveCommand(run *runner, hc *holdStepCmd) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "reserve KEY FROM AMOUNT --for DURATION",
+		Short: "Set an amount of an account aside",
+		Long: `Reserve holds AMOUNT of the account FROM, and records the outcome under KEY. It
+fails for a decline or a conflict. After DURATION, scribe holds expire voids the
+hold. Until that has happened, the hold can still be captured.`,
+		Example: `  scribe holds reserve transfers/7 wallets/ann 50 --for 168h --min 0`,
+		Args:    cobra.ExactArgs(3),
+	}
+	cmd.Flags().DurationVar(&hc.timeout, "for", 0, "let the hold expire after this `DURATION`, such as 168h")
+	cmd.Flags().Var(&hc.min, "min", "decline if the balance of FROM would be below `N`")
+	cmd.Flags().BoolVar(&hc.ifExists, "if-exists", false, "decline unless FROM exists")
+	hc.addDataFlags(cmd)
+	hc.trust.addFlags(cmd)
+	return run.withClient(cmd, hc.reserve)
+}
+
+func newCaptureCommand(run *runner, hc *holdStepCmd) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "capture KEY TO AMOUNT | FILE | -",
+		Short: "Pay all or part of a hold, and return the rest",
+		Long: `Capture pays AMOUNT of the hold KEY to the account TO, and returns the rest to the
+payer. The outcome is a conflict if the hold was declined, voided or captured in
+another way. If the reservation has not arrived, AMOUNT exceeds it or a bound of
+TO fails, the command changes nothing and can be run again.
+
+To pay several accounts, give the capture in FILE or standard input, in the form
+that scribe pay reads. Its amounts sum to the part of the hold that is paid.`,
+		Example: `  scribe holds capture transfers/7 wallets/shop 30
+  echo '{"key":"transfers/8","adds":[{"key":"wallets/shop","amount":28},{"key":"wallets/fees","amount":2}]}' | scribe holds capture -`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			switch len(args) {
+			case 1:
+				return checkFileFlags(cmd)
+			case 3:
+				return nil
+			}
+			return errors.New("capture requires KEY TO AMOUNT, or a FILE, or - for standard input")
+		},
+	}
+	cmd.Flags().Var(&hc.max, "max", "fail if the balance of TO would be above `N`")
+	cmd.Flags().BoolVar(&hc.ifExists, "if-exists", false, "fail unless TO exists")
+	hc.addDataFlags(cmd)
+	hc.trust.addFlags(cmd)
+	return run.withClient(cmd, hc.capture)
+}
+
+func newVoidCommand(run *runner, hc *holdStepCmd) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "void KEY",
+		Short: "Return the whole amount of a hold",
+		Long: `Void returns the amount of the hold KEY to the payer. It fails with a conflict if
+the hold was captured. It succeeds with the outcome declined if no money was held.
+A reservation that has not arrived yet is then declined when it does.`,
+		Example: `  scribe holds void transfers/7`,
+		Args:    cobra.ExactArgs(1),
+	}
+	hc.trust.addFlags(cmd)
+	return run.withClient(cmd, hc.void)
+}
+
+func (hc *holdStepCmd) reserve(ctx context.Context, c *client.Client, args []string) error {
+	if hc.timeout <= 0 {
+		return &usageError{"--for requires a positive duration, such as 168h"}
+	}
+	amount, err := parseHoldAmount(args[2])
+	if err != nil {
+		return err
+	}
+
+	debit := client.TransferAdd{Key: args[1], Amount: amount.Neg(amount), Min: hc.min.Int, IfExists: hc.ifExists}
+	return hc.submitStep(ctx, c, calljson.HoldStep{Action: transfer.Reserve, Timeout: hc.timeout}, args[0], debit)
+}
+
+func (hc *holdStepCmd) capture(ctx context.Context, c *client.Client, args []string) error {
+	if len(args) == 1 {
+		return hc.captureFile(ctx, c, args)
+	}
+	amount, err := parseHoldAmount(args[2])
+	if err != nil {
+		return err
+	}
+
+	payment := client.TransferAdd{Key: args[1], Amount: amount, Max: hc.max.Int, IfExists: hc.ifExists}
+	return hc.submitStep(ctx, c, calljson.HoldStep{Action: transfer.Capture}, args[0], payment)
+}
+
+func (hc *holdStepCmd) captureFile(ctx context.Context, c *client.Client, args []string) error {
+	list, err := hc.readTransfers(args)
+	if err != nil {
+		return err
+	}
+
+	for i := range list.Transfers {
+		if step := list.Holds[i]; step != nil && step.Action != transfer.Capture {
+			return list.locateError(i, fmt.Errorf("its action is %.20q, so submit the file with scribe pay; nothing was written", step.Action))
+		}
+		(*calljson.TransferFile)(list).SetHold(i, &calljson.HoldStep{Action: transfer.Capture})
+	}
+	return hc.submit(ctx, c, list)
+}
+
+func (hc *holdStepCmd) void(ctx context.Context, c *client.Client, args []string) error {
+	return hc.submitStep(ctx, c, calljson.HoldStep{Action: transfer.Void}, args[0])
+}
+
+func (hc *holdStepCmd) submitStep(ctx context.Context, c *client.Client, step calljson.HoldStep, key string, adds ...client.TransferAdd) error {
+	t, err := hc.newTransfer(key, adds)
+	if err != nil {
+		return err
+	}
+	return hc.submit(ctx, c, &transferList{Transfers: []client.Transfer{t}, Holds: map[int]*calljson.HoldStep{0: &step}})
+}
+
+func parseHoldAmount(text string) (*big.Int, error) {
+	var amount calljson.Integer
+	if err := amount.Set(text); err != nil {
+		return nil, &usageError{"AMOUNT is " + err.Error()}
+	}
+	if amount.Int.Sign() <= 0 {
+		return nil, &usageError{"AMOUNT must be positive"}
+	}
+	return amount.Int, nil
+}

@@ -1,0 +1,66 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
+)
+
+func TestHoldsCommands(t *testing.T) {
+	c, cli := newNodeCLI(t)
+	cli.env[detailedExitEnv] = "1"
+	_, err := c.SetAccountRules(t.Context(), client.AccountRules{Records: "t/",
+		Accounts: []client.AccountLine{{Prefix: "w/", Unit: "EUR", Min: "0"}, {Prefix: "w/bank", Min: "none"}}})
+	testkit.NoError(t, err)
+
+	// The reservation needs the first transfer, and the last transfer needs the capture.
+	const mixed = `{"key":"t/10","adds":[{"key":"w/bank","amount":-9},{"key":"w/bob","amount":9}]}
+		{"key":"t/11","hold":{"action":"reserve","timeout":"60"},"adds":[{"key":"w/bob","amount":-9,"min":0}]}
+		{"key":"t/11","hold":{"action":"capture"},"adds":[{"key":"w/cy","amount":4}]}
+		{"key":"t/12","adds":[{"key":"w/cy","amount":-4,"min":0},{"key":"w/bank","amount":4}]}`
+	const free = `{"key":"t/13","adds":[{"key":"w/bank","amount":-1},{"key":"w/dan","amount":1}]}`
+	dir := t.TempDir()
+	for _, step := range []struct {
+		args, file string
+		status     int
+		want       string // the start of the output
+	}{
+		{"pay t/0 w/bank w/ann 100", "", exitOK, "applied"},
+		{"holds capture t/1 w/shop 30", "", exitNotFound, "unknown  t/1"},
+		{"holds reserve t/1 w/ann 50 --for 1h", "", exitConflict, "unknown  t/1"},
+		{"holds reserve t/1 w/ann 50 --for 1h --min 0", "", exitOK, "applied  t/1  balances 50 50\n"},
+		{"holds reserve t/2 w/ann 51 --for 1h --min 0", "", exitConflict, "declined  t/2  bound_violated w/ann  balance 50\n"},
+		{"holds expire --state " + filepath.Join(dir, "state"), "", exitOK, ""},
+		{"holds capture t/1 w/shop 51", "", exitConflict, "unknown  t/1"},
+		{"holds capture t/1 w/shop 30 --max 29", "", exitConflict, "unknown  t/1"},
+		{"holds capture", `{"key":"t/1","adds":[{"key":"w/shop","amount":28},{"key":"w/fees","amount":2}]}`, exitOK, "applied  t/1  balances 0 70 28 2\n"},
+		{"holds void t/1", "", exitConflict, "conflict  t/1\n"},
+		{"holds void t/3", "", exitOK, "declined  t/3  voided\n"},
+		{"holds reserve t/3 w/ann 1 --for 1h --min 0", "", exitConflict, "declined  t/3  voided\n"},
+		{"pay", mixed, exitOK, "applied  t/10  balances -109 9\napplied  t/11  balances 0 9\napplied  t/11  balances 0 5 4\napplied  t/12"},
+		{"pay", free + `{"key":"t/14","hold":{"action":"release"}}`, exitFailure, ""},
+		{"pay", `{"key":"t/14","hold":{"action":"capture"},"adds":[{"key":"w/cy","amount":4}]}` + free, exitOutcomeUnknown, "unknown  t/14"},
+		{"pay", free, exitOK, "applied  t/13"}, // Neither of the two files has sent it.
+		{"holds capture", mixed, exitFailure, ""},
+		{"holds reserve t/4 w/ann 1", "", exitUsage, ""},
+		{"holds reserve t/4 w/ann 0 --for 1h", "", exitUsage, ""},
+		{"holds expire", "", exitUsage, ""},
+		{"holds expire other/ --follow 1m --state " + filepath.Join(dir, "state"), "", exitFailure, ""},
+	} {
+		args := strings.Fields(step.args)
+		if step.file != "" {
+			name := filepath.Join(dir, "input")
+			testkit.NoError(t, os.WriteFile(name, []byte(step.file), 0o600))
+			args = append(args, name)
+		}
+
+		status, stdout, stderr := cli.run(args...)
+		if status != step.status || !strings.HasPrefix(stdout, step.want) || (step.want == "" && stdout != "") {
+			t.Errorf("%s: got %d, %q and %q, want %d and %q", step.args, status, stdout, stderr, step.status, step.want)
+		}
+	}
+}

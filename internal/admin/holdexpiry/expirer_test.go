@@ -1,0 +1,117 @@
+package holdexpiry
+
+import (
+	"errors"
+	"math/big"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/test/nodetest"
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
+	"github.com/scribe-ledger/scribe/tier/objstore"
+)
+
+// A testBook is a ledger with one book, and a state file.
+type testBook struct {
+	*testing.T
+	c    *client.Client // verifies
+	file string
+}
+
+func startBook(t *testing.T, file string) *testBook {
+	server := nodetest.Start(t, nodetest.ServerOptions{UsesPipes: true, KeyStore: objstore.NewMem(objstore.MemOptions{})})
+	testkit.NoError(t, server.Node.ConfirmUpgrade(t.Context()))
+	rules := client.AccountRules{Records: "t/", Accounts: []client.AccountLine{{Prefix: "w/", Unit: "EUR"}}}
+	_, err := server.Client.SetAccountRules(t.Context(), rules)
+	testkit.NoError(t, err)
+
+	keys, err := server.Client.FetchVerifiers(t.Context())
+	testkit.NoError(t, err)
+	return &testBook{t, server.Connect(client.Options{Verifiers: keys}), file}
+}
+
+func (b *testBook) reserve(key string, timeout time.Duration) {
+	debit := client.TransferAdd{Key: "w/ann", Amount: big.NewInt(-5)}
+	_, err := b.c.Reserve(b.Context(), client.Reservation{Key: key, Debit: debit, Timeout: timeout, Data: 1, Subject: "ann"})
+	testkit.NoError(b, err)
+}
+
+// run makes one run, as a new process would. It compares the events, and the number of holds in the state.
+func (b *testBook) run(want string, wantOpen int) {
+	b.Helper()
+	var events []string
+	x, err := Open(b.c, Options{StateFile: b.file,
+		Rewound: func(string) { events = append(events, "rewound") },
+		Expired: func(key string, _ *client.TransferResult) error {
+			events = append(events, key)
+			return nil
+		}})
+	testkit.NoError(b, err)
+	testkit.NoError(b, x.Run(b.Context()))
+
+	if got, open := strings.Join(events, " "), len(x.state.Books["t/"].Open); got != want || open != wantOpen {
+		b.Errorf("got %q with %d holds in the state, want %q with %d", got, open, want, wantOpen)
+	}
+}
+
+func TestOnlyOverdueHoldsExpire(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := startBook(t, filepath.Join(t.TempDir(), "state"))
+		b.reserve("t/\xff", 2*time.Second)
+		b.reserve("t/captured", 2*time.Second)
+		b.reserve("t/later", 5*time.Second)
+		b.run("", 3)
+
+		time.Sleep(3 * time.Second)
+		_, err := b.c.Capture(t.Context(), client.Transfer{Key: "t/captured", Adds: []client.TransferAdd{{Key: "w/shop", Amount: big.NewInt(1)}}})
+		testkit.NoError(t, err)
+		b.run("t/\xff", 2)
+		b.run("", 1)
+
+		testkit.NoError(t, os.Remove(b.file))
+		time.Sleep(3 * time.Second)
+		b.run("t/later", 1)
+		b.run("", 0)
+	})
+}
+
+// The second ledger stands for a restored one, which has other entries or fewer at the state's position.
+func TestStateOfAnotherHistoryIsRebuilt(t *testing.T) {
+	for _, laterHolds := range []int{0, 5} {
+		synctest.Test(t, func(t *testing.T) {
+			lost := startBook(t, filepath.Join(t.TempDir(), "state"))
+			lost.reserve("t/1", time.Second)
+			lost.reserve("t/2", time.Second)
+			lost.run("", 2)
+
+			restored := startBook(t, lost.file)
+			restored.reserve("t/3", time.Second)
+			for i := range laterHolds {
+				restored.reserve("t/1"+strings.Repeat("0", i), time.Hour)
+			}
+			time.Sleep(2 * time.Second)
+			restored.run("rewound t/3", 1+laterHolds)
+		})
+	}
+}
+
+func TestWrongFileOrBookIsRejected(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := startBook(t, filepath.Join(t.TempDir(), "state"))
+		x, err := Open(b.c, Options{StateFile: b.file, Records: "other/"})
+		testkit.NoError(t, err)
+		if err := x.Run(t.Context()); !errors.Is(err, ErrNoBook) {
+			t.Errorf("another book gives %v", err)
+		}
+
+		testkit.NoError(t, os.WriteFile(b.file, []byte(`{"keys":[]}`), 0o600))
+		if _, err := Open(b.c, Options{StateFile: b.file}); err == nil {
+			t.Error("a foreign file is overwritten")
+		}
+	})
+}
