@@ -64,6 +64,16 @@ const (
 var LibraryOps = []Op{Get, GetStream, GetMany, History, Range, Query, Entries, Watch, WatchBatches, Statement, Evidence,
 	Put, PutStream, Delete, Add, Batch, Transact, Pay, Erase, Audited, SubjectRecords, ErasureReceipt, BulkWrite}
 
+// The calls of HoldOps. Each has one of Transfers, with the hold's key and the adds that its caller gives.
+const (
+	Reserve Op = "reserve" // for an hour
+	Capture Op = "capture"
+	Void    Op = "void"
+)
+
+// HoldOps are the calls of a hold. Each result has one of Outcomes.
+var HoldOps = []Op{Reserve, Capture, Void}
+
 // The calls of TypeScriptOps.
 const (
 	Verify     Op = "verify" // the newest version of Key, which may be a delete
@@ -200,6 +210,9 @@ const (
 	Rejected FailureKind = "rejected"
 	// Erased is the error of a get whose value is erased.
 	Erased FailureKind = "erased"
+	// HoldNotFound and HoldExceeded are the errors of a capture with those codes.
+	HoldNotFound FailureKind = "hold_not_found"
+	HoldExceeded FailureKind = "hold_exceeded"
 	// Failed is any other error of the client.
 	Failed FailureKind = "failed"
 )

@@ -23,6 +23,7 @@ var coveredMethods = map[Op]string{
 	Erase: "Erase EraseAllPrefixes", ErasureReceipt: "ErasureReceipt", SubjectRecords: "SubjectRecords",
 	Verify: "Verify", VerifyLatest: "VerifyLatest", VerifyRange: "VerifyRange", SizeBefore: "SizeBefore",
 	Checkpoint: "Checkpoint CurrentCheckpoint Accept", KeyPrefixes: "KeyPrefixes", Audited: "Audited",
+	Reserve: "Reserve", Capture: "Capture", Void: "Void",
 }
 
 // unverifiedMethods has the other methods, by the reason why the search does not call them.
@@ -34,6 +35,7 @@ var unverifiedMethods = map[string]string{
 		DescribeSubject Document FetchBundle FetchKeyChanges FetchProof FetchVerifiers FindErasedPuts FindErasedSubjects
 		FindNamesakes FindWriterPrefixes Health HeldSubjects Indexes Keys ListKeys Members Outcome Ping PlaintextVersions
 		Retentions SearchPlaintext Status Subjects Tenant Tenants TierStatus Uncovered`,
+	"is the covered method Void, after a look at two clocks":                                `ExpireHold`,
 	"is proven, but only Go has it, and package e2e/forward tests it against a false claim": `ReservedPrefix`,
 	"is an operator's request, whose response has no proof": `AddIndex AddKey BackUpKeyStore CloseTenant
 		CloseTenantWithProgress Compact ConfirmBackup ConfirmUpgrade CreateTenant CreateTenantIfAbsent

@@ -37,6 +37,9 @@ var callKinds = []callKind{
 	{BulkWrite, 1, (*drawer).drawPut, (*trial).judgeWrite},
 	{Transact, 2, (*drawer).drawTransaction, (*trial).judgeTransaction},
 	{Pay, 6, (*drawer).drawTransfers, (*trial).judgeTransfers},
+	{Reserve, 1, (*drawer).drawHold, (*trial).judgeHold},
+	{Capture, 2, (*drawer).drawHold, (*trial).judgeHold},
+	{Void, 1, (*drawer).drawHold, (*trial).judgeHold},
 	{Erase, 1, (*drawer).drawSubject, (*trial).judgeErasure},
 
 	{Verify, 1, (*drawer).drawKey, (*trial).judgeRead},

@@ -41,6 +41,12 @@ func (tr *failureTrial) judge(c Call, r Result) error {
 			}
 			errs = append(errs, tr.judgeTransfer(transfer, failure))
 		}
+	case Reserve, Capture, Void:
+		failure := r.Failure
+		if failure.Error == "" {
+			failure = r.Outcomes[0].Failure
+		}
+		return tr.judgeTransfer(c.holdTransfer(), failure)
 	default:
 		for _, w := range c.Writes {
 			errs = append(errs, tr.judgeReport(w.Key, r.Failure))

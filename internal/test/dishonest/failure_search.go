@@ -67,7 +67,8 @@ const (
 )
 
 // failureOps are repeated by their frequency.
-var failureOps = []Op{Put, PutStream, Delete, Add, Add, Batch, Transact, Pay, Buffer, Buffer, Concurrent, Concurrent}
+var failureOps = []Op{Put, PutStream, Delete, Add, Add, Batch, Transact, Pay, Reserve, Capture, Void,
+	Buffer, Buffer, Concurrent, Concurrent}
 
 // RequiredFailures returns the names in Reached that a few seeds must reach with a GoClient.
 func RequiredFailures() []string {
@@ -172,6 +173,8 @@ func (s *failureSearch) drawCall(op Op, hasOwnKey bool) Call {
 			adds := []Write{{Op: "add", Key: s.newKey(), Amount: -5}, {Op: "add", Key: s.newKey(), Amount: 5}}
 			c.Transfers = append(c.Transfers, Transfer{Key: s.newKey(), Adds: adds})
 		}
+	case Reserve, Capture, Void:
+		return s.drawNewHold(op)
 	case Buffer:
 		for range 2 + s.rand.IntN(5) {
 			c.Writes = append(c.Writes, s.drawWrite(Put))
@@ -266,6 +269,9 @@ func (s *failureSearch) step(id Identity) {
 
 // writtenKeys returns the keys of all writes of the call. The key of its record stands for a transfer.
 func (c *Call) writtenKeys() (keys []string) {
+	if slices.Contains(HoldOps, c.Op) {
+		return []string{c.holdRecordKey()}
+	}
 	for _, w := range c.Writes {
 		keys = append(keys, w.Key)
 	}

@@ -27,6 +27,7 @@ var gatewayRoutes = map[Op]string{
 	GetMany: "/verified/get", History: "/verified/history", Range: "/verified/range", Query: "/verified/query",
 	Entries: "/verified/entries", Batch: "/verified/batch", Pay: "/verified/transfer",
 	Watch: "/verified/entries", WatchBatches: "/verified/entries",
+	Reserve: "/verified/reserve", Capture: "/verified/capture", Void: "/verified/void",
 }
 
 // A Gateway is the Client for the routes of scribe gateway.
@@ -118,6 +119,12 @@ func (g *Gateway) toRequest(c *Call) fields {
 		return g.toBatchRequest(c)
 	case Pay:
 		return toTransferRequest(c.Transfers)
+	case Reserve:
+		return fields{"key": c.Transfers[0].Key, "debit": c.Transfers[0].Adds[0].toFields(), "timeout_seconds": int(holdTimeout.Seconds())}
+	case Capture:
+		return fields{"key": c.Transfers[0].Key, "adds": []fields{c.Transfers[0].Adds[0].toFields()}}
+	case Void:
+		return fields{"key": c.Transfers[0].Key}
 	}
 	return request
 }
@@ -182,6 +189,8 @@ func (p *gatewayProblem) toFailure() Failure {
 	switch {
 	case p.Code == "verification_failed":
 		f.Error = Violation
+	case p.Code == string(HoldNotFound), p.Code == string(HoldExceeded):
+		f.Error = FailureKind(p.Code)
 	case p.Proven != nil:
 		f.Error = Rejected
 	}
@@ -207,12 +216,15 @@ type gatewayResponse struct {
 	Coverage        *Coverage
 	FirstSeq        *uint64 `json:"first_seq"`
 	Balances        []string
-	Results         []struct {
-		Outcome         string
-		Seq             uint64
-		AmountsUnproven bool `json:"amounts_unproven"`
-		Error           *gatewayProblem
-	}
+	Results         []gatewayOutcome
+	gatewayOutcome  // of a hold
+}
+
+type gatewayOutcome struct {
+	Outcome         string
+	Seq             uint64
+	AmountsUnproven bool `json:"amounts_unproven"`
+	Error           *gatewayProblem
 }
 
 // Do implements Client.
@@ -277,6 +289,9 @@ func (g *Gateway) toResult(c *Call, response *gatewayResponse) Result {
 		balance, err := strconv.ParseInt(text, 10, 64)
 		testkit.NoError(g.T, err)
 		r.Balances = append(r.Balances, balance)
+	}
+	if response.Outcome != "" {
+		response.Results = []gatewayOutcome{response.gatewayOutcome}
 	}
 	for _, o := range response.Results {
 		r.Outcomes = append(r.Outcomes, Outcome{o.Outcome, o.Seq, o.AmountsUnproven, o.Error.toFailure()})

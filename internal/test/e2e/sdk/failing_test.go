@@ -159,7 +159,7 @@ func (c *commandClient) Open(id dishonest.Identity) { c.identity = id }
 // Supports implements dishonest.Client.
 func (c *commandClient) Supports(call dishonest.Call) bool {
 	ops := []dishonest.Op{dishonest.Put, dishonest.PutStream, dishonest.Delete, dishonest.Add, dishonest.Batch}
-	return slices.Contains(ops, call.Op) || len(call.Transfers) == 1
+	return slices.Contains(ops, call.Op) || (call.Op == dishonest.Pay && len(call.Transfers) == 1)
 }
 
 func (c *commandClient) writeFile(content []byte) string {
