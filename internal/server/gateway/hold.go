@@ -64,7 +64,7 @@ func (s *server) submitHoldStep(ctx context.Context, c *call, step calljson.Hold
 	if err := step.Validate(t); err != nil {
 		return nil, badRequest("invalid hold: %v", err)
 	}
-	if err := s.prepareWrite(ctx); err != nil {
+	if err := s.checkKeyName(ctx); err != nil {
 		return nil, err
 	}
 
