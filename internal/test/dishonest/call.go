@@ -62,17 +62,18 @@ const (
 
 // LibraryOps are the calls that every client library has.
 var LibraryOps = []Op{Get, GetStream, GetMany, History, Range, Query, Entries, Watch, WatchBatches, Statement, Evidence,
-	Put, PutStream, Delete, Add, Batch, Transact, Pay, Erase, Audited, SubjectRecords, ErasureReceipt, BulkWrite}
+	Put, PutStream, Delete, Add, Batch, Transact, Pay, Reserve, Capture, Void,
+	Erase, Audited, SubjectRecords, ErasureReceipt, BulkWrite}
 
-// The calls of HoldOps. Each has one of Transfers, with the hold's key and the adds that its caller gives.
+// The calls of a hold, which are among LibraryOps. Each has one of Transfers, with the hold's key and the adds
+// that its caller gives. Its result has one of Outcomes.
 const (
 	Reserve Op = "reserve" // for an hour
 	Capture Op = "capture"
 	Void    Op = "void"
 )
 
-// HoldOps are the calls of a hold. Each result has one of Outcomes.
-var HoldOps = []Op{Reserve, Capture, Void}
+var holdOps = []Op{Reserve, Capture, Void}
 
 // The calls of TypeScriptOps.
 const (

@@ -269,7 +269,7 @@ func (s *failureSearch) step(id Identity) {
 
 // writtenKeys returns the keys of all writes of the call. The key of its record stands for a transfer.
 func (c *Call) writtenKeys() (keys []string) {
-	if slices.Contains(HoldOps, c.Op) {
+	if slices.Contains(holdOps, c.Op) {
 		return []string{c.holdRecordKey()}
 	}
 	for _, w := range c.Writes {

@@ -38,6 +38,9 @@ COVERED_METHODS = {
     "batch": ["batch"],
     "transact": ["transact"],
     "pay": ["transfer", "transfer_many"],
+    "reserve": ["reserve"],
+    "capture": ["capture"],
+    "void": ["void"],
     "erase": ["erase"],
     "audited": ["audited"],
     "subject_records": ["subject_records"],
@@ -53,6 +56,7 @@ _PAGING = "after", "keys_only", "limit", "page_size"
 _WATCH = "prefix", "from", "after", "keys_only", "limit"
 _OPERATIONS = {"put": scribe.Put, "add": scribe.Add, "delete": scribe.Delete, "check": scribe.Check}
 _REJECTIONS = scribe.ConditionFailedError, scribe.AddRejectedError, scribe.NotFoundError
+_HOLD_SECONDS = 3600
 
 
 def shift_clocks(file: Path) -> None:
@@ -244,6 +248,24 @@ class RelayedCall:
                 results = [scribe.TransferResult("unknown", error=error)]
         self._result["outcomes"] = [_to_outcome(result) for result in results]
 
+    async def _reserve(self) -> None:
+        await self._hold(lambda key, adds: self._client.reserve(key, adds[0], _HOLD_SECONDS))
+
+    async def _capture(self) -> None:
+        await self._hold(self._client.capture)
+
+    async def _void(self) -> None:
+        await self._hold(lambda key, _: self._client.void(key))
+
+    async def _hold(self, submit: Callable[[str, list[scribe.Add]], Any]) -> None:
+        [given] = self._call["transfers"]
+        adds = [scribe.Add(**_to_arguments(add)) for add in given["adds"] or []]
+        try:
+            outcome = _to_outcome(await result_of(submit(given["key"], adds)))
+        except scribe.ScribeError as error:
+            outcome = {"outcome": "unknown"} | _to_hold_failure(error)
+        self._result["outcomes"] = [outcome]
+
     async def _erase(self) -> None:
         receipt = await result_of(self._client.erase(self._call["key"]))
         self._result["seq"] = receipt.seq
@@ -348,6 +370,17 @@ def _to_outcome(result: scribe.TransferResult) -> Fields:
     outcome = {"outcome": result.outcome, "seq": result.seq}
     failure = _to_failure(result.error) if result.error else {}
     return outcome | {"amounts_unproven": result.amounts_unproven} | failure
+
+
+def _to_hold_failure(error: Exception) -> Fields:
+    failure = _to_failure(error)
+    if isinstance(error, scribe.HoldNotFoundError):
+        failure["error"] = "hold_not_found"
+    elif isinstance(error, scribe.HoldExceededError):
+        failure["error"] = "hold_exceeded"
+    elif isinstance(error, scribe.AddRejectedError):
+        failure["error"] = "rejected"
+    return failure
 
 
 def _to_failure(error: Exception) -> Fields:

@@ -20,7 +20,6 @@ UNVERIFIED_METHODS = {
         "add_index close_tenant create_tenant drop_index expire hold hold_tenant issue_access_key "
         "rebuild_index release release_tenant resume_expiry revoke_access_key set_retention"
     ),
-    "only takes the steps of the covered methods get_many and transfer": "capture reserve void",
     "only calls the covered method history, for keys that are the server's claim": (
         "plaintext_versions"
     ),

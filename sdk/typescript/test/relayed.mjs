@@ -9,6 +9,7 @@ import * as scribe from "scribe-ledger";
 const ALL_PREFIXES_SUBJECT = "ann";
 const TRANSACTION_ATTEMPTS = 10;
 const FETCH_ATTEMPTS = 3;
+const HOLD_MS = 3_600_000;
 
 /** Adds the offsets in a file to the clocks, so that the search can simulate a suspension. */
 export function shiftClocks(file) {
@@ -234,6 +235,17 @@ const CALLS = {
       ...(error && toFailure(error)),
     }));
   },
+  async reserve(client, c, result) {
+    const { key, adds } = toTransfer(c.transfers[0]);
+    result.outcomes = [await toHoldOutcome(client.reserve(key, adds[0], { timeoutMs: HOLD_MS }))];
+  },
+  async capture(client, c, result) {
+    const { key, adds } = toTransfer(c.transfers[0]);
+    result.outcomes = [await toHoldOutcome(client.capture(key, adds))];
+  },
+  async void(client, c, result) {
+    result.outcomes = [await toHoldOutcome(client.void(c.transfers[0].key))];
+  },
   async erase(client, c, result) {
     const options = { allPrefixes: c.key === ALL_PREFIXES_SUBJECT };
     const { seq, checkpoint } = await client.erase(c.key, options);
@@ -316,6 +328,19 @@ function toFailure(error) {
 }
 
 /** Reports whether an error states something about the keys of a write. */
+async function toHoldOutcome(call) {
+  try {
+    const { outcome, seq, amountsUnproven } = await call;
+    return { outcome, seq, amounts_unproven: amountsUnproven };
+  } catch (error) {
+    const failure = { outcome: "unknown", ...toFailure(error) };
+    if (error instanceof scribe.HoldNotFoundError) failure.error = "hold_not_found";
+    if (error instanceof scribe.HoldExceededError) failure.error = "hold_exceeded";
+    if (error instanceof scribe.AddRejectedError) failure.error = "rejected";
+    return failure;
+  }
+}
+
 function isRejection(error) {
   const kinds = [scribe.ConditionFailedError, scribe.AddRejectedError];
   return kinds.some((kind) => error instanceof kind) || error.code === "key_not_found";

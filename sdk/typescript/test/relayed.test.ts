@@ -11,7 +11,6 @@ const UNCOVERED = {
   "sends no request of its own, or only changes what the client trusts":
     "acceptLoss close usesSignedAnswers",
   "only encodes the argument of a covered method": "putJson",
-  "only takes the steps of the covered methods getMany and transfer": "capture reserve void",
   "only calls the covered method history, for keys that are the server's claim":
     "plaintextVersions",
   "returns the server's claim, as its documentation says":
