@@ -327,7 +327,6 @@ function toFailure(error) {
   };
 }
 
-/** Reports whether an error states something about the keys of a write. */
 async function toHoldOutcome(call) {
   try {
     const { outcome, seq, amountsUnproven } = await call;
@@ -341,6 +340,7 @@ async function toHoldOutcome(call) {
   }
 }
 
+/** Reports whether an error states something about the keys of a write. */
 function isRejection(error) {
   const kinds = [scribe.ConditionFailedError, scribe.AddRejectedError];
   return kinds.some((kind) => error instanceof kind) || error.code === "key_not_found";
