@@ -16,7 +16,7 @@ var errNoObject = errors.New("no JSON object")
 type object map[string]json.RawMessage
 
 // decodeObject decodes each field by itself. A decoder limits the depth of its whole input, and a record is
-// one level deeper than the deepest data that a client accepts.
+// one level deeper than the deepest data that a client accepts. The fields may share memory with text.
 func decodeObject(text []byte) (object, error) {
 	s := objectScanner{rest: text}
 	if !s.skip("{") {
@@ -47,7 +47,7 @@ func decodeObject(text []byte) (object, error) {
 // An objectScanner reads the punctuation of an object, and leaves names and values to the decoder.
 type objectScanner struct {
 	rest    []byte
-	decoder jsontext.Decoder
+	decoder *jsontext.Decoder // nil until a value is not a plain string
 }
 
 // skip skips a delimiter, and reports whether it came next.
@@ -64,7 +64,7 @@ func (s *objectScanner) readField() (name string, value json.RawMessage, _ error
 	if quoted[0] != '"' || !s.skip(":") {
 		return "", nil, errNoObject
 	}
-	if err := json.Unmarshal(quoted, &name); err != nil {
+	if name, err = decodeString(quoted); err != nil {
 		return "", nil, err
 	}
 
@@ -73,6 +73,15 @@ func (s *objectScanner) readField() (name string, value json.RawMessage, _ error
 }
 
 func (s *objectScanner) readValue() (json.RawMessage, error) {
+	if size := measurePlainString(s.rest); size > 0 {
+		value := s.rest[:size:size]
+		s.rest = s.rest[size:]
+		return value, nil
+	}
+
+	if s.decoder == nil {
+		s.decoder = new(jsontext.Decoder)
+	}
 	s.decoder.Reset(bytes.NewBuffer(s.rest), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 	value, err := s.decoder.ReadValue()
 	if err != nil {
@@ -81,4 +90,31 @@ func (s *objectScanner) readValue() (json.RawMessage, error) {
 
 	s.rest = s.rest[s.decoder.InputOffset():]
 	return bytes.Clone(value), nil
+}
+
+// measurePlainString returns the size, with its quotes, of the string of unescaped ASCII that starts text, or
+// 0. Most names and values of a record are such strings, and a decoder would take most of an audit's time.
+func measurePlainString(text []byte) int {
+	if len(text) == 0 || text[0] != '"' {
+		return 0
+	}
+	for i, c := range text[1:] {
+		switch {
+		case c == '"':
+			return i + 2
+		case c == '\\' || c < ' ' || c > '~':
+			return 0
+		}
+	}
+	return 0
+}
+
+// decodeString decodes a valid JSON value that should be a string.
+func decodeString(value []byte) (string, error) {
+	if size := measurePlainString(value); size > 0 {
+		return string(value[1 : size-1]), nil
+	}
+	var text string
+	err := json.Unmarshal(value, &text)
+	return text, err
 }

@@ -11,6 +11,7 @@ import (
 func FuzzDecodeObject(f *testing.F) {
 	for _, seed := range []string{
 		`{}`, ` { "a" : 1 , "b" : [ {"c":"}"} ] } `, `{"a":1,"a":null}`, `{"\u0061":true,"\ud800":-1.5e3}`, `{"a":{"b":1,"b":2}}`,
+		`{"a":"b\"c","é":"\\"}`, "{\"a\":\"\t\"}", `{"a":"b}`,
 		``, `null`, `[]`, `{`, `{,}`, `{"a"}`, `{"a":}`, `{"a":1,}`, `{"a":1 "b":2}`, `{null:1}`, `{"a":01}`, `{"a":1}}`, `{"a":truex}`,
 	} {
 		f.Add([]byte(seed))

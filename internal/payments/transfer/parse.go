@@ -30,7 +30,7 @@ func Parse(value []byte) (*Record, error) {
 	p.decode(fields, "outcome", &r.Outcome)
 	p.decode(fields, "has_subject", &r.HasSubject)
 	p.decode(fields, "salt", &r.Salt)
-	r.Data = fields["data"]
+	r.Data = slices.Clone(fields["data"])
 	var adds []json.RawMessage
 	p.require(fields, "adds", &adds)
 	for _, add := range adds {
@@ -92,7 +92,7 @@ func (p *parser) object(text []byte, name string) object {
 // that value is an object without other fields.
 func UnwrapData(value []byte) (data json.RawMessage, isWrapped bool) {
 	fields, err := decodeObject(value)
-	data = fields["data"]
+	data = slices.Clone(fields["data"])
 	delete(fields, "data")
 	if data == nil {
 		data = json.RawMessage("null")
@@ -102,7 +102,18 @@ func UnwrapData(value []byte) (data json.RawMessage, isWrapped bool) {
 
 // decode decodes a field, unless it is omitted.
 func (p *parser) decode(fields object, name string, into any) {
-	if value := fields[name]; value != nil && json.Unmarshal(value, into) != nil {
+	value := fields[name]
+	if value == nil {
+		return
+	}
+
+	var err error
+	if text, isString := into.(*string); isString {
+		*text, err = decodeString(value)
+	} else {
+		err = json.Unmarshal(value, into)
+	}
+	if err != nil {
 		p.fail("its field %s has the wrong type", name)
 	}
 }

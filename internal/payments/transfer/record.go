@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/big"
 	"slices"
+	"strconv"
 
 	"github.com/scribe-ledger/scribe/internal/payments/integer"
 )
@@ -106,6 +107,9 @@ func (a *Add) CheckBounds(balance *big.Int) error {
 }
 
 func toBig(number string) *big.Int {
+	if small, err := strconv.ParseInt(number, 10, 64); err == nil {
+		return big.NewInt(small) // It is several times as fast.
+	}
 	n, _ := new(big.Int).SetString(number, 10) // Parse has checked it.
 	return n
 }
