@@ -91,7 +91,7 @@ func checkOwners(keys *access.Table, book, earlier *accounts.Book) error {
 			continue
 		}
 
-		for _, own := range []string{reserved, stateproof.FilterPrefix} {
+		for _, own := range []string{reserved, stateproof.FilterPrefix, stateproof.ExtractPrefix} {
 			if accounts.Overlap(prefix, own) {
 				return accounts.Violate(accounts.RuleOverlap, prefix, "the ledger keeps its own entries under %q; choose another prefix", own)
 			}
