@@ -14,7 +14,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/internal/admin/calljson"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/payments/books"
 )
@@ -29,6 +28,7 @@ type booksCmd struct {
 	out    *printer
 	reader *periodReader
 	opts   books.Options
+	table  tableFlags
 
 	unaccepted []string // the seqs of the first findings that fail the command
 }
@@ -38,11 +38,16 @@ const maxSuggestedSeqs = 20
 
 func newBooksCommand(run *runner, out *printer) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "books --accounts PREFIX --records PREFIX",
+		Use:   "books",
 		Short: "Prove a trial balance, and find changes without a transfer",
 		Long: `Books proves that each balance at the end of a period equals its opening balance
 plus its applied transfers. A transfer counts only if the adds in its record sum
 to 0, match the entries that follow the record, and have kept their bounds.
+
+Without flags, it checks every book that has account rules, from their declaration
+on. It totals each unit, shows available, held and posted amounts, and warns of
+overdue holds. --records selects a book. For keys without rules, give both
+--accounts and --records. The command needs no personal data and no master key.
 
 The command names every other change of a balance, with its writer, and every
 record that was deleted or overwritten, which lets its id pay twice. It prints
@@ -56,13 +61,14 @@ A finding stays in the ledger. Once you have dealt with it, pass its seq to
 ` + periodTrustHelp,
 		Example: `  scribe pay transfers/1 accounts/bank accounts/ann 100
   scribe books --accounts accounts/ --records transfers/
-  scribe books --accounts accounts/ --accounts holds/ --records transfers/ --from-time 2026-03-01 --json`,
+  scribe books --accounts accounts/ --records transfers/ --from-time 2026-03-01 --csv`,
 		Args: cobra.NoArgs,
 	}
 	bc := &booksCmd{out: out, reader: newPeriodReader(cmd, run)}
-	cmd.Flags().StringArrayVar(&bc.opts.Accounts, "accounts", nil, "`PREFIX` of the accounts (repeatable)")
+	cmd.Flags().StringArrayVar(&bc.opts.Accounts, "accounts", nil, "`PREFIX` of accounts that have no rules (repeatable)")
 	cmd.Flags().StringArrayVar(&bc.opts.Records, "records", nil, "`PREFIX` of the transfers' records (repeatable)")
 	cmd.Flags().Func("accept", "accept the findings of the entries with these comma-separated `SEQS` (repeatable)", bc.addAccepted)
+	bc.table.addFlags(cmd, "write the trial balance to `FILE`, which ends in .csv, .tsv or .xlsx")
 	return run.withClientOrArchive(cmd, bc.run)
 }
 
@@ -79,32 +85,41 @@ func (bc *booksCmd) addAccepted(list string) error {
 
 func (bc *booksCmd) run(ctx context.Context, c *client.Client, _ []string) (err error) {
 	o := bc.opts
-	if len(o.Accounts) == 0 || len(o.Records) == 0 {
-		return &usageError{"--accounts and --records are both required"}
+	if len(o.Accounts) > 0 && len(o.Records) == 0 {
+		return &usageError{"--accounts requires --records; omit both to check the books that have account rules"}
+	}
+	if err := bc.table.resolve(bc.out.json); err != nil {
+		return err
+	}
+	if bc.table.output != "" && !bc.table.isTable() {
+		return &usageError{"name the output .csv, .tsv or .xlsx"}
 	}
 	o.Period, err = bc.reader.begin(ctx, c)
 	if err != nil {
 		return err
 	}
-	out := bufio.NewWriter(bc.out.stdout) // Flush reports the first error of any write.
-	defer out.Flush()                     // for the findings before a failure
+
+	text := bc.out.stdout
+	if bc.table.isTable() {
+		text = bc.out.stderr // A table has no place for findings.
+	}
+	out := bufio.NewWriter(text) // Flush reports the first error of any write.
+	defer out.Flush()            // for the findings before a failure
 	o.Report = func(f books.Finding) {
 		bc.printFinding(out, f)
 		bc.rememberUnaccepted(f)
 	}
 	result, err := books.Check(ctx, c, o)
+	if errors.Is(err, books.ErrNoRules) {
+		return &usageError{err.Error() + "; declare one with scribe accounts set, or name the keys with --accounts and --records"}
+	}
 	if err != nil {
 		return err
 	}
 	if _, err := bc.reader.trust.remember(ctx, c); err != nil {
 		return err
 	}
-	if bc.out.json {
-		encodeTrialBalance(out, result)
-	} else {
-		printTrialBalance(out, result)
-	}
-	if err := out.Flush(); err != nil {
+	if err := bc.printResult(out, result); err != nil {
 		return err
 	}
 	bc.reader.noteEnd(result.End)
@@ -116,6 +131,23 @@ func (bc *booksCmd) run(ctx context.Context, c *client.Client, _ []string) (err 
 			err, strings.Join(bc.unaccepted, ","))
 	}
 	return err
+}
+
+func (bc *booksCmd) printResult(out *bufio.Writer, b *books.TrialBalance) error {
+	switch {
+	case bc.table.isTable():
+		err := bc.table.write(bc.out, func(addRow func([]string) error) error { return addTrialBalanceRows(b, addRow) })
+		if err != nil {
+			return err
+		}
+		printVerdictOfBooks(out, b)
+	case bc.out.json:
+		encodeTrialBalance(out, b)
+	default:
+		printTrialBalance(out, b)
+		printVerdictOfBooks(out, b)
+	}
+	return out.Flush()
 }
 
 func (bc *booksCmd) rememberUnaccepted(f books.Finding) {
@@ -154,7 +186,7 @@ func verdictOfBooks(b *books.TrialBalance) error {
 			"and use an access key that reads them all")
 	case b.LacksEntries:
 		return errLedgerTimeAhead
-	case len(b.Accounts) == 0:
+	case len(b.Accounts) == 0 && !b.HasRules:
 		return errNoAccounts // A mistyped prefix must not pass a nightly check.
 	}
 	return nil
@@ -200,61 +232,4 @@ func encodeFinding(out io.Writer, f books.Finding) {
 		doc.Seq, doc.Time, doc.Writer = &s.Seq, formatBookTime(s.Time), s.Writer
 	}
 	_ = json.NewEncoder(out).Encode(doc)
-}
-
-// accountColumns are the amounts of a books.Account.
-type accountColumns struct {
-	Opening string `json:"opening"`
-	Debits  string `json:"debits"`
-	Credits string `json:"credits"`
-	Other   string `json:"other"`
-	Closing string `json:"closing"`
-}
-
-func columnsOfAccount(a *books.Account) accountColumns {
-	return accountColumns{a.Opening.String(), a.Debits.String(), a.Credits.String(), a.Other.String(), a.Closing.String()}
-}
-
-func printTrialBalance(out io.Writer, b *books.TrialBalance) {
-	printLine := func(c accountColumns, name string) {
-		fmt.Fprintf(out, "%12s  %12s  %12s  %12s  %12s  %s\n", c.Opening, c.Debits, c.Credits, c.Other, c.Closing, name)
-	}
-	printLine(accountColumns{"OPENING", "DEBITS", "CREDITS", "OTHER", "CLOSING"}, "ACCOUNT")
-	for _, a := range b.Accounts {
-		printLine(columnsOfAccount(a), humanize.Key(a.Key))
-	}
-	printLine(columnsOfAccount(b.Total()), fmt.Sprintf("total of %s and %s",
-		humanize.Count(len(b.Accounts), "account", "accounts"), humanize.Count(int(b.Transfers), "transfer", "transfers")))
-	if verdictOfBooks(b) != nil {
-		return
-	}
-	exception := ""
-	if b.Accepted > 0 {
-		exception = ", apart from " + humanize.Count(int(b.Accepted), "accepted finding", "accepted findings")
-	}
-	fmt.Fprintf(out, "OK: each balance equals its opening balance plus its applied transfers%s\n", exception)
-}
-
-func encodeTrialBalance(out io.Writer, b *books.TrialBalance) {
-	encoder := json.NewEncoder(out)
-	for _, a := range b.Accounts {
-		_ = encoder.Encode(struct {
-			Kind string `json:"kind"`
-			humanize.JSONKey
-			accountColumns
-		}{"account", humanize.KeyJSON(a.Key), columnsOfAccount(a)})
-	}
-	_ = encoder.Encode(struct {
-		Kind string `json:"kind"`
-		accountColumns
-		Accounts     int    `json:"accounts"`
-		Transfers    uint64 `json:"transfers"`
-		Findings     uint64 `json:"findings"`
-		Accepted     uint64 `json:"accepted,omitempty"`
-		Complete     bool   `json:"complete"`
-		Completeness string `json:"completeness"`
-		FirstSeq     uint64 `json:"first_seq"`
-		EndSeq       uint64 `json:"end_seq"`
-	}{"total", columnsOfAccount(b.Total()), len(b.Accounts), b.Transfers, b.Findings, b.Accepted, b.IsComplete && !b.LacksEntries,
-		calljson.CompletenessOf(b.IsSigned), b.FirstSeq, b.EndSeq})
 }

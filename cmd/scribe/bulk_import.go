@@ -211,6 +211,10 @@ func addFormatFlags(cmd *cobra.Command, format *datafile.Format, separator *byte
 			return set(name)
 		})
 	}
+	addSeparatorFlag(cmd, separator)
+}
+
+func addSeparatorFlag(cmd *cobra.Command, separator *byte) {
 	cmd.Flags().Func("separator", "`CHARACTER` that separates a table's cells, or tab", func(text string) error {
 		if text == `\t` || strings.EqualFold(text, "tab") {
 			text = "\t"

@@ -92,7 +92,7 @@ func (ec *evidenceCmd) run(ctx context.Context, c *client.Client, _ []string) (e
 		return &usageError{"select the keys with --prefix, --start or --end, or select documents with --index"}
 	case ec.output == "":
 		return &usageError{"name the file to write with -o FILE.html or -o FILE.json"}
-	case !isPageName(ec.output) && !strings.EqualFold(filepath.Ext(ec.output), ".json") && !isStream(ec.output):
+	case !isEvidenceName(ec.output):
 		return &usageError{fmt.Sprintf("cannot tell the form of %q: the name must end in .html or .json", ec.output)}
 	}
 	if err := evidence.CheckTotals(ec.opts.Display.Totals); err != nil {
@@ -106,11 +106,8 @@ func (ec *evidenceCmd) run(ctx context.Context, c *client.Client, _ []string) (e
 	if err := ec.parsePeriod(); err != nil {
 		return err
 	}
-	if ec.opts.Auditor, err = ec.trust.env.loadAuditorKey(ec.trust.cmd, ec.opts.Auditor); err != nil {
+	if ec.opts.Auditor, err = ec.announceAuditor(ec.opts.Auditor); err != nil {
 		return err
-	}
-	if ec.opts.Auditor != "" {
-		fmt.Fprintln(ec.out.stderr, "scribe: waiting for the auditor's next confirmation")
 	}
 	f, err := ec.fetch(ctx, c, ec.opts)
 	if err != nil {
@@ -142,16 +139,30 @@ func (ec *evidenceCmd) parsePeriod() error {
 	return nil
 }
 
+// isEvidenceName reports whether a file name selects one of the forms of evidence.
+func isEvidenceName(name string) bool {
+	return isPageName(name) || strings.EqualFold(filepath.Ext(name), ".json") || isStream(name)
+}
+
 // isPageName reports whether a file name selects the HTML form.
 func isPageName(name string) bool {
 	ext := strings.ToLower(filepath.Ext(name))
 	return ext == ".html" || ext == ".htm"
 }
 
-// evidenceSaver makes the files of scribe evidence and scribe verify --save.
+// evidenceSaver makes the files of scribe evidence, scribe statement and scribe verify --save.
 type evidenceSaver struct {
 	out   *printer
 	trust *ledgerTrust
+}
+
+// announceAuditor returns the key that --auditor gives, if any, and says that the command will wait for it.
+func (es evidenceSaver) announceAuditor(keyOrFile string) (key string, _ error) {
+	key, err := es.trust.env.loadAuditorKey(es.trust.cmd, keyOrFile)
+	if err == nil && key != "" {
+		fmt.Fprintln(es.out.stderr, "scribe: waiting for the auditor's next confirmation")
+	}
+	return key, err
 }
 
 // fetch returns verified evidence, and remembers its checkpoint.

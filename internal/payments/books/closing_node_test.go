@@ -24,11 +24,11 @@ func TestClosingBalancesMustFollowFromTheChanges(t *testing.T) {
 		"omitted account":  {nil, true},
 		"invented account": {map[string]int64{"acct/ann": 5, "acct/bob": 1}, true},
 	} {
-		k := newChecker(c, Options{Accounts: []string{"acct/"}}, nil)
+		k := newChecker(c, Options{}, nil, &scope{accountPrefixes: []string{"acct/"}}, new(TrialBalance))
 		k.result.EndSeq = receipt.Seq + 1
 		for key, sum := range tt.sums {
-			k.accounts[key] = &Account{Key: key}
-			k.accounts[key].Closing.SetInt64(sum)
+			k.journal.Accounts[key] = &Account{Key: key}
+			k.journal.Accounts[key].Closing.SetInt64(sum)
 		}
 
 		err := k.compareClosing(t.Context())

@@ -2,9 +2,10 @@
 // are as strong as the reads of the client that it is given.
 //
 // [Check] reads the opening balances, and then the period's records and balances in seq order
-// (check.go). It passes them to a journal, which does the accounting without I/O (journal.go).
-// replaced.go finds the records that the period has deleted, overwritten or written again. [ReadStatement]
-// lists the changes of one account. Both reports get their state from readPeriod (period.go).
+// (check.go), for each book or for the keys that the user names (scope.go). Package journal does the
+// accounting. replaced.go finds the records that the period has deleted, overwritten or written again, and
+// holds.go the overdue holds. [ReadStatement] lists the changes of one account. Both reports get their
+// state from readPeriod (period.go).
 //
 // # Invariants
 //
@@ -12,6 +13,6 @@
 //     of the period that the client has seen by the end of the report.
 //   - In a complete result, every change of a balance belongs to a counted transfer or is reported.
 //   - An account's opening balance, debits, credits and other changes add up to its closing balance.
-//   - Memory grows with the numbers of accounts and of replaced records, but not with that of transfers,
-//     other findings or lines.
+//   - Memory grows with the numbers of accounts, open holds and replaced records, but not with that of
+//     transfers, other findings or lines.
 package books

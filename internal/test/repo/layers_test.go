@@ -93,6 +93,7 @@ var layers = []map[string]string{
 		"tier/objstore":              "backoff condition merkle metricset quota segfile timeline tlog vfs wire",
 	},
 	{
+		"internal/payments/journal":  "accounts humanize integer transfer",
 		"internal/security/erasure":  "system tlog wire",
 		"internal/security/trust":    "merkle plaintext reload sign tlog userfile vfs",
 		"internal/storage/folder":    "objstore vfs watchdog",
@@ -162,12 +163,12 @@ var layers = []map[string]string{
 	{
 		"httpapi": `access accounts admission bookplan checklist clock command condition cosig diag erasure evidence failover feed httpserver jsonenc jsonfilter listwire logflow
 			identity index integer ledger manifest merkle metricset nodeapi objstore percent position privacy prove quota readlog request retention runbook sign stateproof subject system threshold timeline tlog trust vfs`,
-		"internal/admin/audit": `access archive command erasure identity index manifest merkle objstore
-			plaintext segfile sign sstable stateproof system tlog trust userfile vfs wire`,
+		"internal/admin/audit": `access accounts archive command erasure identity index integer journal manifest merkle objstore
+			plaintext segfile sign sstable stateproof system tlog transfer trust userfile vfs wire`,
 		"internal/admin/auditfeed":  "client merkle sstable tlog",
 		"internal/admin/calljson":   "client humanize integer opfield transfer",
 		"internal/admin/holdexpiry": "accounts client transfer userfile",
-		"internal/payments/books":   "client humanize integer position transfer",
+		"internal/payments/books":   "accounts client humanize journal position transfer",
 		"internal/admin/bulk":       "client datafile erasure history integer tlog userfile",
 		"internal/admin/failback":   "client dial identity merkle raft recovery transport",
 		"internal/admin/forward":    "backoff client dial history jsonenc plaintext position release sign userfile vfs",

@@ -3,7 +3,6 @@ package datafile
 import (
 	"errors"
 	"fmt"
-	"io"
 	"regexp"
 	"strings"
 	"unicode/utf8"
@@ -107,20 +106,19 @@ var number = regexp.MustCompile(`^[-+]?[.,]?\d+([.,' \x{a0}\x{202f}]\d+)*\.?([eE
 
 func isNumber(cell string) bool { return number.MatchString(cell) }
 
+// signedAmount matches -$400.00 and -3.20 €. It allows no letter, because -R$5 and -EUR5 refer to cells.
+var signedAmount = regexp.MustCompile(`^[-+](\p{Sc}[ \x{a0}]?` + amountDigits + `|` + amountDigits + `[ \x{a0}\x{202f}]?\p{Sc})$`)
+
+const amountDigits = `[.,]?\d+([.,' \x{a0}\x{202f}]\d+)*`
+
 // isFormula reports whether a spreadsheet might evaluate cell. Some skip leading spaces or accept
 // full-width signs. A sign on its own is text.
 func isFormula(cell string) bool {
 	cell = strings.TrimSpace(cell)
 	first, size := utf8.DecodeRuneInString(cell)
-	return len(cell) > size && strings.ContainsRune("=+-@＝＋－＠", first) && !isNumber(cell)
+	return len(cell) > size && strings.ContainsRune("=+-@＝＋－＠", first) && !isNumber(cell) && !signedAmount.MatchString(cell)
 }
 
 // needsEscape reports whether an export prefixes cell with an apostrophe. That includes a formula
 // that already has apostrophes, so that removing one apostrophe always restores the cell.
 func needsEscape(cell string) bool { return isFormula(strings.TrimLeft(cell, "'")) }
-
-// NewCSVRows returns functions that write rows of cells as CSV, with formulas escaped as in an export.
-func NewCSVRows(out io.Writer) (write func(cells []string) error, flush func() error) {
-	w := NewWriter(out, WriteOptions{Format: CSV})
-	return w.writeRow, w.out.Flush
-}
