@@ -43,6 +43,12 @@ type auditJSON struct {
 	Answers     audit.AnswerCounts `json:"answers,omitzero"`
 	ConfirmedBy string             `json:"confirmed_by,omitempty"`
 	Cleared     int                `json:"cleared,omitempty"`
+	Books       []bookCoverageJSON `json:"books,omitempty"`
+}
+
+type bookCoverageJSON struct {
+	Rules string `json:"rules"`
+	Since uint64 `json:"since"`
 }
 
 type findingJSON struct {
@@ -54,6 +60,7 @@ type findingJSON struct {
 	Last    *uint64    `json:"last_seq,omitempty"`
 	*humanize.JSONKey
 	Problem string     `json:"problem"`
+	Rule    string     `json:"rule,omitempty"`
 	Known   bool       `json:"known,omitempty"`
 	Fork    *[2]string `json:"fork,omitempty"`
 }
@@ -80,10 +87,13 @@ func (pr *printer) printAuditJSON(source, known, shown string, r *audit.Report) 
 	if r.Checkpoint.Origin != "" {
 		out.Root = r.Checkpoint.Root.String()
 	}
+	for _, b := range r.Books {
+		out.Books = append(out.Books, bookCoverageJSON{b.Key, b.Since})
+	}
 	for i := range r.Findings {
 		f := &r.Findings[i]
 		j := findingJSON{Kind: f.Kind, Segment: f.Segment, File: f.File, Offset: f.Offset, Seq: f.Seq,
-			Last: f.Last, Problem: f.Problem, Known: f.Known, Fork: f.Fork}
+			Last: f.Last, Problem: f.Problem, Rule: f.Rule, Known: f.Known, Fork: f.Fork}
 		if f.Key != nil {
 			key := humanize.KeyJSON(string(f.Key))
 			j.JSONKey = &key
@@ -134,6 +144,9 @@ func (pr *printer) printAuditReport(source, known, shown string, r *audit.Report
 	}
 	if r.Indexes > 0 {
 		out.Printf("indexes     %d compared with their documents\n", r.Indexes)
+	}
+	for _, b := range r.Books {
+		out.Printf("accounts    entries compared with the rules in %s, unchanged since entry %d\n", humanize.Key(b.Key), b.Since)
 	}
 	if r.Cleared > 0 {
 		out.Printf("cleared     %s: what the ledger signed is true\n", humanize.Count(r.Cleared, "earlier finding", "earlier findings"))

@@ -20,7 +20,7 @@ import (
 // A catalog holds verified entries in sorted tables, for lookups by key and by seq. It is a cache: a
 // catalogLoader reads whatever is missing again.
 //
-// The entries lack their values and content types, so a leaf hash must be read and never computed. The
+// Most entries lack their values and content types, so a leaf hash must be read and never computed. The
 // tables are opened as abridged, which makes every reader do so.
 type catalog struct {
 	dir        userfile.Folder // if it is zero, the tables are temporary files
@@ -42,8 +42,8 @@ type catalogTable struct {
 	rowDirectory *catalog
 }
 
-// catalogEntry returns a copy of the part of e that a catalog holds. Only a subject's status keeps its value.
-// An encrypted value is replaced with the id of its encryption key.
+// catalogEntry returns a copy of the part of e that a catalog holds. A subject's status keeps its value, and an
+// encrypted value is replaced with the id of its encryption key. Only what the account rules need has a content type.
 func catalogEntry(e *sstable.Entry, leaf merkle.Hash) *sstable.Entry {
 	own := &sstable.Entry{Record: tlog.Record{Op: e.Op, Seq: e.Seq, Time: e.Time, Key: slices.Clone(e.Key), Principal: e.Principal}, Leaf: leaf}
 	if e.Op == tlog.OpSegment { // it cannot be empty
@@ -52,9 +52,24 @@ func catalogEntry(e *sstable.Entry, leaf merkle.Hash) *sstable.Entry {
 		own.Value = slices.Clone(e.Value)
 	} else if envelope, isEncrypted := erasure.ParseEnvelope(e.ContentType); isEncrypted && e.Op == tlog.OpPut {
 		own.Value = envelope.Key.Append(nil)
+	} else if e.Op == tlog.OpPut {
+		own.ContentType, own.Value = abridgeForRules(e)
 	}
 	own.ValueSize = uint64(len(own.Value))
 	return own
+}
+
+// hasEncryptionKey reports whether the value of an entry of a catalog is the id of an encryption key.
+func hasEncryptionKey(e *sstable.Entry) bool {
+	return e.ContentType == "" && e.Principal != system.ErasurePrincipal && len(e.Value) == erasure.KeyIDBytes
+}
+
+// withValueForRules returns an entry of a segment with its value, if that is large and catalogEntry needs it.
+func withValueForRules(segment *sstable.Table, e *sstable.Entry) (*sstable.Entry, error) {
+	if !isNeededByRules(&e.Record) {
+		return e, nil
+	}
+	return withLargeValue(segment, e)
 }
 
 // search returns the position of the first table that ends at or after seq.
@@ -98,7 +113,7 @@ func (c *catalog) record(seq uint64) (tlog.Record, error) {
 // encryptionKey returns the id of the key that has encrypted an entry's value.
 func (c *catalog) encryptionKey(seq uint64) (_ erasure.KeyID, isEncrypted bool, _ error) {
 	e, err := c.tables[c.search(seq)].GetBySeq(seq, false)
-	if err != nil || e.Principal == system.ErasurePrincipal || len(e.Value) != erasure.KeyIDBytes {
+	if err != nil || !hasEncryptionKey(&e) {
 		return erasure.KeyID{}, false, err
 	}
 	d := wire.NewDecoder(e.Value)

@@ -21,7 +21,7 @@ const catalogName = "the audit's catalog"
 
 const (
 	// tableVersion changes with catalogEntry, so that older tables are built again.
-	tableVersion = 2
+	tableVersion = 3
 	tableSuffix  = ".table"
 	// rowsSuffix follows the name of a table in the name of the folder that has its row directory.
 	rowsSuffix = ".rows"
@@ -199,9 +199,11 @@ func (c *catalog) writeTable(t *catalogTable, fill tableFiller) error {
 	}
 	if t.ledgerRoot, err = fill(func(e *sstable.Entry) {
 		own := *e
-		own.ValueHash = e.Leaf // It must be set, but is not stored.
+		own.ValueHash = e.Leaf // It must be set, but is stored only for a large value.
 		if e.ValueSize == 0 {
 			own.ValueHash = emptyHash
+		} else if e.ValueSize > maxWholeRecordBytes {
+			own.ValueHash = sha256.Sum256(e.Value)
 		}
 		_ = w.Add(&own) // Finish returns the first error
 	}); err != nil {

@@ -22,9 +22,10 @@ type entryRun struct {
 
 // add appends an entry, and reports whether the run is full.
 func (r *entryRun) add(c *catalog, e *sstable.Entry, leaf merkle.Hash) bool {
-	const entryBytes = 256 // in memory, without the key and the principal
-	r.entries, r.leaves = append(r.entries, catalogEntry(e, leaf)), append(r.leaves, leaf)
-	r.size += entryBytes + len(e.Key) + len(e.Principal)
+	const entryBytes = 256 // in memory, without the key, the principal and the value
+	own := catalogEntry(e, leaf)
+	r.entries, r.leaves = append(r.entries, own), append(r.leaves, leaf)
+	r.size += entryBytes + len(e.Key) + len(e.Principal) + len(own.Value)
 	return len(r.leaves) == bucketEntries || r.size >= c.thresholds.UnsortedBytes
 }
 
@@ -128,7 +129,11 @@ func (l *catalogLoader) loadFromCopy(ctx context.Context, c Copy, at span) (err 
 				if err := leaves.addLeaf(e.Seq, &e.Leaf); err != nil {
 					return root, err
 				}
-				add(catalogEntry(&e, e.Leaf))
+				whole, err := withValueForRules(t, &e)
+				if err != nil {
+					return root, err
+				}
+				add(catalogEntry(whole, e.Leaf))
 			}
 		}
 		if err := cmp.Or(ctx.Err(), it.Err()); err != nil {

@@ -19,6 +19,8 @@ type stepOutcome struct {
 	hasFindings bool
 	// hasSkippedValues indicates Options.NoValues.
 	hasSkippedValues bool
+	// hasPendingTransfer indicates that the adds of a book's last record belong after the checkpoint.
+	hasPendingTransfer bool
 	// isStateComplete indicates that no older version of the auditor has audited any of the
 	// entries.
 	isStateComplete bool
@@ -46,6 +48,9 @@ func canConfirm(o stepOutcome) bool {
 	case o.hasSkippedValues:
 		// Values, indexes and subjects' statuses were not checked.
 		return false
+	case o.hasPendingTransfer:
+		// Only later entries can show whether the record keeps the account rules.
+		return false
 	case !o.isStateComplete:
 		// An older version has fewer checks.
 		return false
@@ -58,6 +63,6 @@ func canConfirm(o stepOutcome) bool {
 // 0. That is what lets canConfirm rely on the entries of earlier steps.
 func mustRestart(s *State, opts *Options) bool {
 	lacksValues := s.NoValues && !opts.NoValues
-	lacksNewerChecks := opts.Confirm && !s.isComplete
+	lacksNewerChecks := s.predatesRules || (opts.Confirm && !s.isComplete)
 	return opts.All || lacksValues || lacksNewerChecks
 }

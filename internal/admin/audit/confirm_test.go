@@ -16,6 +16,7 @@ func TestWhenAnAuditorConfirms(t *testing.T) {
 		{"the source lags", func(o *stepOutcome) { o.isBehind = true }, false},
 		{"this step or an earlier one has a finding", func(o *stepOutcome) { o.hasFindings = true }, false},
 		{"the values were not read", func(o *stepOutcome) { o.hasSkippedValues = true }, false},
+		{"a transfer ends after the checkpoint", func(o *stepOutcome) { o.hasPendingTransfer = true }, false},
 		{"an older version has audited some entries", func(o *stepOutcome) { o.isStateComplete = false }, false},
 	} {
 		o := stepOutcome{isAccepted: true, isStateComplete: true, audited: 100}

@@ -24,6 +24,7 @@
 //     depend on this.
 //   - Every status of a subject is well-formed. No status undoes an erasure or ignores a legal
 //     hold. Encrypted values are audited as ciphertext.
+//   - Every new entry keeps the account rules that were in force at its seq.
 //   - Every kept answer that was checked has exactly the results of its question.
 //   - When auditing files, every byte is correct: checksums, indexes, filters and the stored hashes
 //     used for proofs.
@@ -48,8 +49,9 @@
 // so a pass that finds a new or dropped index is followed by a correction (recount). That reads only
 // the index's documents from the source. Without a complete catalog, the audit starts again instead.
 //
-// Extract records, statuses and kept answers are checked last, against the catalog. It holds the
-// verified entries without their values, so each check costs lookups in proportion to its selection.
+// Account rules, extract records, statuses and kept answers are checked last, against the catalog. It holds
+// the verified entries without most values, so each check costs lookups in proportion to its selection.
+// It keeps integers, rules and transfer records, which package journal replays in seq order (rules.go).
 // For a tenant's query of a shared index, a row directory skips the other tenants' rows (rowStream).
 // The state records which lines of each answer log are settled (logScan).
 //
@@ -59,8 +61,8 @@
 // filter within the segment being read. Temporary files take 42 bytes per entry of the segment file
 // being read. The state is a few kilobytes. It is saved after each segment or every 65,536 entries,
 // and an interrupted audit resumes from there. The catalog adds about 100 MiB of memory, 50 bytes per
-// result of the query being checked, and about 60 bytes per entry in files. Thresholds lists the sizes
-// at which the audit takes another path.
+// result of the query being checked, and about 60 bytes per entry in files. Account rules add 48 MiB, and memory for each
+// account and open hold. Thresholds lists the sizes at which the audit takes another path.
 //
 // An Auditor is not safe for concurrent use. It starts goroutines for reading and hashing, and
 // waits for them before a call returns. The caller supplies the source and temporary files, and

@@ -24,6 +24,7 @@ const (
 	KindInvariant  Kind = "invariant"  // the log has signed entries that break one of its rules
 	KindIndex      Kind = "index"      // the rows of an index do not match its documents
 	KindExtract    Kind = "extract"    // an extract record does not match the entries
+	KindAccounts   Kind = "accounts"   // an entry breaks an account rule
 	KindAnswer     Kind = "answer"     // a signed answer does not match the entries
 	KindFile       Kind = "file"       // a file or object is corrupt
 	KindTree       Kind = "tree"       // stored ledger tree hashes do not match the entries
@@ -39,6 +40,7 @@ type Finding struct {
 	Last    *uint64    `json:"last_seq,omitempty"` // if set, the entry is somewhere in [Seq, Last]
 	Key     []byte     `json:"key,omitempty"`      // the entry's key, if known
 	Problem string     `json:"problem"`
+	Rule    string     `json:"rule,omitempty"`    // the account rule that is broken
 	Subject string     `json:"subject,omitempty"` // identifies the violation, if its location does not
 	Fork    *[2]string `json:"fork,omitempty"`    // the pinned checkpoint, and one that contradicts it
 	Known   bool       `json:"-"`                 // an earlier step has reported it
@@ -89,6 +91,7 @@ type Report struct {
 	Uncovered  uint64 // entries not yet covered by a signed checkpoint
 	Newer      uint64 // the least number of entries that a server had after the checkpoint
 	Answers    AnswerCounts
+	Books      []BookCoverage // the current books, if the account rules were checked
 
 	Audited     uint64   // entries audited in this step and earlier ones
 	AuditedTime *int64   // time of the last one, if it is known
@@ -111,6 +114,8 @@ type Report struct {
 	provenTrue     []Finding   // the known findings whose statements this step has proven true
 	// hasUndecidedLies indicates that the file Options.Lies has lines that this step could not decide.
 	hasUndecidedLies bool
+	// hasPendingTransfer is as in stepOutcome.
+	hasPendingTransfer bool
 }
 
 // Clean reports whether there are no findings.

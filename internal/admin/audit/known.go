@@ -8,7 +8,7 @@ import (
 
 // isSigned reports whether the ledger has signed what f is about. No repair clears such a finding.
 func (f Finding) isSigned() bool {
-	return f.Fork != nil || slices.Contains([]Kind{KindSegment, KindInvariant, KindIndex, KindExtract, KindAnswer}, f.Kind)
+	return f.Fork != nil || slices.Contains([]Kind{KindSegment, KindInvariant, KindIndex, KindExtract, KindAnswer, KindAccounts}, f.Kind)
 }
 
 // isDamage reports whether f is about the source's copy of the ledger, which can be repaired.

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 
+	"github.com/scribe-ledger/scribe/internal/payments/accounts"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
@@ -53,7 +54,7 @@ type indexPart struct {
 }
 
 // A rowTally collects what the entries in [from, to) contribute to an indexState, and finds
-// their first extract record.
+// their first extract record and their first rules.
 type rowTally struct {
 	known    *indexState // may be nil; is not modified
 	from, to uint64
@@ -67,6 +68,7 @@ type rowTally struct {
 	fence    *uint64 // the seq of the first fence
 	invalid  *uint64 // the seq of an entry that does not belong under system.Root
 	extract  *uint64 // the seq of the first extract record or status
+	rules    *uint64 // the seq of the first entry that changes a book
 	buffer   []byte
 
 	hasSupplements bool // a row of a supplement was added
@@ -90,22 +92,40 @@ func (t *rowTally) empty() rowTally {
 // addStored is like add for an entry of a segment, which omits a large value.
 func (t *rowTally) addStored(segment *sstable.Table, e *sstable.Entry) error {
 	if uint64(len(e.Value)) < e.ValueSize && (system.IsRecord(&e.Record) || t.known.covers(e.Key)) {
-		whole, err := segment.GetBySeq(e.Seq, false)
-		if err != nil {
+		var err error
+		if e, err = withLargeValue(segment, e); err != nil {
 			return err
 		}
-		if sha256.Sum256(whole.Value) != e.ValueHash {
-			return corruptionf(segment.Info().ID, "the value of entry %d changed while it was audited", e.Seq)
-		}
-		e = &sstable.Entry{Record: e.Record, Value: whole.Value}
 	}
 	t.add(e)
 	return nil
 }
 
+// withLargeValue returns an entry of a segment with the value that a scan has hashed and left out.
+func withLargeValue(segment *sstable.Table, e *sstable.Entry) (*sstable.Entry, error) {
+	if uint64(len(e.Value)) == e.ValueSize {
+		return e, nil
+	}
+
+	whole, err := segment.GetBySeq(e.Seq, false)
+	if err != nil {
+		return nil, err
+	}
+	if sha256.Sum256(whole.Value) != e.ValueHash {
+		return nil, corruptionf(segment.Info().ID, "the value of entry %d changed while it was audited", e.Seq)
+	}
+	return &sstable.Entry{Record: e.Record, Value: whole.Value}, nil
+}
+
 func (t *rowTally) add(e *sstable.Entry) {
+	if e.Seq < t.from || e.Seq >= t.to {
+		return
+	}
+	if e.Principal == accounts.Principal {
+		t.rules = earliest(t.rules, new(e.Seq))
+	}
+
 	switch {
-	case e.Seq < t.from || e.Seq >= t.to:
 	case e.Principal == system.FilterPrincipal && stateproof.ParseExtract(&e.Record) != nil:
 		t.extract = earliest(t.extract, new(e.Seq))
 	case t.noValues:
@@ -222,6 +242,7 @@ func (t *rowTally) merge(o *rowTally) {
 	t.hasSupplements, t.extract = t.hasSupplements || o.hasSupplements, earliest(t.extract, o.extract)
 	t.changes, t.invalid = append(t.changes, o.changes...), cmp.Or(t.invalid, o.invalid)
 	t.statuses, t.fence = append(t.statuses, o.statuses...), earliest(t.fence, o.fence)
+	t.rules = earliest(t.rules, o.rules)
 }
 
 // negate turns a tally of documents into one that takes them out of a balance.

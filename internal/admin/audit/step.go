@@ -59,6 +59,8 @@ func (a *Auditor) runStep(ctx context.Context, source Source, pass func() (*Repo
 		hasSkippedValues: r.NoValues,
 		isStateComplete:  a.state.isComplete,
 		audited:          r.Audited,
+
+		hasPendingTransfer: r.hasPendingTransfer,
 	})
 	return r, err
 }
@@ -80,7 +82,7 @@ type liveSource interface {
 	LedgerSize() uint64
 }
 
-// checkWithCatalog checks extracts, statuses and kept answers. Queries are recomputed from rows, so the
+// checkWithCatalog checks account rules, extracts, statuses and kept answers. Queries are recomputed from rows, so the
 // indexes must have been checked first.
 func (a *Auditor) checkWithCatalog(ctx context.Context, source Source, logs []answerLog, r *Report) error {
 	if a.opts.NoValues {
@@ -88,12 +90,16 @@ func (a *Auditor) checkWithCatalog(ctx context.Context, source Source, logs []an
 	}
 	if !a.hasVerifiedAll(r) {
 		r.skip("indexes, subjects' statuses, extracts, kept answers, and the segments of entries that are not verified")
+		a.skipRules(r, "because some entries are not verified")
 		return nil
 	}
 	if !a.opts.NoValues && !a.canCheckQueries() {
 		r.skip("indexes, and the extracts and answers of queries")
 	}
 	l := &catalogLoader{catalog: &a.catalog, source: source, to: r.Checkpoint}
+	if err := a.checkRules(ctx, l, r); err != nil {
+		return err
+	}
 	if err := a.checkExtracts(ctx, l, r); err != nil {
 		return err
 	}

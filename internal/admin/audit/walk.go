@@ -159,7 +159,7 @@ func (w *chunkWalker) readChunk(ctx context.Context, t *sstable.Table, f *forest
 		leaf := w.leaf.hashRecord(&e.Record)
 		w.add(e.Seq, leaf)
 		if w.keep != nil {
-			w.kept = append(w.kept, catalogEntry(e, leaf))
+			unread = cmp.Or(unread, w.keepEntry(t, e, leaf))
 		}
 		w.addKey(f, &sortKey{e.Op, e.Seq, e.Key})
 		w.times = append(w.times, e.Time)
@@ -184,6 +184,15 @@ func (w *chunkWalker) readChunk(ctx context.Context, t *sstable.Table, f *forest
 		err = &vfs.CorruptError{Reason: wrong.Error()}
 	}
 	return cmp.Or(err, unread)
+}
+
+func (w *chunkWalker) keepEntry(t *sstable.Table, e *sstable.Entry, leaf merkle.Hash) error {
+	whole, err := withValueForRules(t, e)
+	if err != nil {
+		return err
+	}
+	w.kept = append(w.kept, catalogEntry(whole, leaf))
+	return nil
 }
 
 // commitLeaves checks the chunk's order against its predecessor and assigns its leaves their

@@ -27,7 +27,7 @@ var (
 	formatRule = rule{verdicts: proofVerdicts, newErrors: true}
 	auditRule  = rule{
 		verdicts: regexp.MustCompile(`^(corruptionf|reject|rejectEntry|reportUnreadable|Finding|` +
-			`(corruption|badProof|tile|reversal)Finding)$`),
+			`(corruption|badProof|tile|reversal|breach)Finding)$`),
 		problems: regexp.MustCompile(`^(find|check|compare)`),
 	}
 )
