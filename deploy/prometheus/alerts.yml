@@ -6,9 +6,10 @@ groups:
   - name: scribe-service
     rules:
       # The range keeps the alert firing after targets leave service discovery, as deleted pods do.
+      # A job with "audit" in its name is that of an auditor, which ScribeAuditorFailing covers.
       - alert: ScribeClusterDown
         expr: |
-          group by (job, namespace, cluster) (last_over_time(up{job=~".*scribe.*"}[1h]))
+          group by (job, namespace, cluster) (last_over_time(up{job=~".*scribe.*", job!~".*audit.*"}[1h]))
             unless on (job, namespace, cluster) up{job=~".*scribe.*"} == 1
         for: 1m
         labels: {severity: critical}
@@ -73,7 +74,7 @@ groups:
   - name: scribe-members
     rules:
       - alert: ScribeNodeDown
-        expr: up{job=~".*scribe.*"} == 0 and on (job, namespace, cluster) up{job=~".*scribe.*"} == 1
+        expr: up{job=~".*scribe.*", job!~".*audit.*"} == 0 and on (job, namespace, cluster) up{job=~".*scribe.*"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -296,6 +297,7 @@ groups:
         expr: |
           increase(scribe_audit_steps_total{result="failed"}[15m]) > 0
             unless ignoring (result) increase(scribe_audit_steps_total{result!="failed"}[15m]) > 0
+          or up{job=~".*scribe.*", job=~".*audit.*"} == 0
         for: 10m
         labels: {severity: warning}
         annotations:

@@ -14,6 +14,7 @@ tests:
       - {series: 'up{job="scribe", cluster="one-left", instance="one-left-1"}', values: 0x60}
       - {series: 'up{job="scribe", cluster="one-left", instance="one-left-2"}', values: 1x60}
       - {series: 'up{job="postgres", cluster="foreign", instance="foreign-1"}', values: 0x60}
+      - {series: 'up{job="scribe-audit", cluster="auditor", instance="auditor-1"}', values: 0x60}
     promql_expr_test:
       - expr: count by (cluster) (ALERTS{alertname="ScribeClusterDown", alertstate="firing"})
         eval_time: 60m
@@ -442,6 +443,8 @@ tests:
   - name: ScribeAuditorFailing
     interval: 1m
     input_series:
+      - {series: 'up{job="scribe-audit", cluster="bad-stopped", instance="bad-stopped-1"}', values: 1x29 0x30}
+      - {series: 'up{job="scribe", cluster="node", instance="node-1"}', values: 0x60}
       - {series: 'scribe_audit_steps_total{job="scribe-audit", cluster="bad", instance="bad-1", result="failed"}', values: 0x29 1+1x30}
       - {series: 'scribe_audit_steps_total{job="scribe-audit", cluster="bad", instance="bad-1", result="ok"}', values: 0+1x29 29x30}
       - {series: 'scribe_audit_steps_total{job="scribe-audit", cluster="bad-start", instance="bad-start-1", result="failed"}', values: 0+1x60}
@@ -458,6 +461,7 @@ tests:
         exp_samples:
           - {labels: '{cluster="bad"}', value: 1}
           - {labels: '{cluster="bad-start"}', value: 1}
+          - {labels: '{cluster="bad-stopped"}', value: 1}
 
   - name: ScribeNotSigning
     interval: 1m
