@@ -7,7 +7,7 @@ FROM ?= 1
 OPS ?= 10000
 
 .PHONY: sim
-sim: sim-seeds sim-operator sim-bank sim-indexes sim-model sim-raft ## run the six simulations below, starting at seed FROM (1)
+sim: sim-seeds sim-operator sim-bank sim-books sim-indexes sim-model sim-raft ## run the seven simulations below, starting at seed FROM (1)
 
 .PHONY: sim-seeds
 sim-seeds: ## simulate SEEDS (2000) clusters under faults
@@ -22,6 +22,10 @@ sim-operator: ## simulate an operator's mistakes, failovers and restores for SEE
 .PHONY: sim-bank
 sim-bank: ## simulate concurrent transactions under faults for a tenth of SEEDS (2000)
 	$(GO) test $(SIM)/regional -run '^TestBank$$' -count 1 -timeout 0 -from $(FROM) -seeds $(SEEDS)
+
+.PHONY: sim-books
+sim-books: ## replay payments and holds under account rules, failovers and restores for half of SEEDS (2000)
+	$(GO) test $(SIM)/regional -run '^TestBooks$$' -count 1 -timeout 0 -from $(FROM) -seeds $$(($(SEEDS) / 2))
 
 .PHONY: sim-indexes
 sim-indexes: ## compare index queries with scans under faults for a fortieth of SEEDS (2000)

@@ -153,5 +153,6 @@ func Bugs() []Bug {
 		{Number: 136, What: "a verified result that a relay has made false"},
 		{Number: 137, What: "a leader that cannot work, although another voter can"},
 		{Number: 138, What: "a rejection that leaves no way to a working cluster"},
+		{Number: 139, What: "money created, overdrawn or stranded despite the account rules"},
 	}
 }

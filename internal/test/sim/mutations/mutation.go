@@ -109,6 +109,7 @@ func All() []Mutation {
 		failoverMutations(),
 		operatorMutations(),
 		transactionMutations(),
+		accountMutations(),
 		ownershipMutations(),
 		privacyMutations(),
 		claimMutations(),

@@ -8,6 +8,7 @@ const (
 	linearizableReads = "its clients read through the read barrier"
 	noArchiveCopy     = "it never copies an archive"
 	noAuthorization   = "its clients bypass authorization"
+	noBooks           = "it declares no account rules; sim/regional does"
 	noDiscovery       = "it uses static member lists; package discovery has its own simulation"
 	noFailover        = "it never fails over; sim/regional does"
 	noHTTP            = "it does not use HTTP"

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
@@ -193,6 +194,13 @@ func (o *operator) isAncestor(former string) bool {
 
 func (o *operator) appendTail(ctx context.Context, t *reconcile.Tail, choice reconcile.Choice) error {
 	_, err := t.Append(ctx, choice, func(r *reconcile.Row) error {
+		if strings.HasPrefix(r.Key(), recordsPrefix) && r.State == reconcile.Appended {
+			o.count(reconciledMoney)
+		}
+		if !strings.HasPrefix(r.Key(), "key/") {
+			return nil
+		}
+
 		switch x := o.load.writeOf(r.Value); {
 		case x == nil:
 		case r.State == reconcile.Appended:

@@ -25,6 +25,13 @@
 //
 //	go test ./internal/test/sim/regional -run 'TestIndexes$' -seeds 2000
 //
+// # Books
+//
+// TestBooks pays, holds money and changes account rules during the incidents of TestOperator. An oracle
+// replays the final ledger, and finds no broken rule and no money that a void cannot release:
+//
+//	go test ./internal/test/sim/regional -run 'TestBooks$' -seeds 1000
+//
 // # The operator
 //
 // In TestOperator, the seed selects the members, whether there is a lease (regions.fence_after), and
