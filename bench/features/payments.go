@@ -49,11 +49,12 @@ func runPayments(ctx context.Context, l *lab) error {
 	}
 	var pg postgresBank
 	defer pg.Stop()
-	var one, three bank
-	if err := cmp.Or(pg.open(ctx), one.open(ctx, l, 1), three.open(ctx, l, 3)); err != nil {
+	one, three, governed := &bank{}, &bank{}, &bank{hasRules: true}
+	if err := cmp.Or(pg.open(ctx), one.open(ctx, l, 1), three.open(ctx, l, 3), governed.open(ctx, l, 1)); err != nil {
 		return err
 	}
-	rows := slices.DeleteFunc(slices.Concat(pg.rows(), one.rows("1-node ledger"), three.rows("3-node ledger")),
+	rows := slices.DeleteFunc(
+		slices.Concat(pg.rows(), one.rows("1-node ledger"), governed.goRows("1-node ledger with rules"), three.rows("3-node ledger")),
 		func(r paymentRow) bool { return !selected.MatchString(r.name) })
 	rates, err := measure.Rounds(l.rounds, rows, func(r paymentRow) (float64, error) { return r.run(ctx, l.window) })
 	if err != nil {
@@ -73,12 +74,13 @@ func runPayments(ctx context.Context, l *lab) error {
 		table.Row(r.name, rate, measure.Ratio(rate, measure.Median(rates[0])), measure.Ratio(rate, best), fmt.Sprintf("%.0f", rates[i]))
 	}
 	return errors.Join(one.reportGateway("1-node ledger, hot, proven", medians), three.reportGateway("3-node ledger, hot, proven", medians),
-		one.checkBalances(ctx), three.checkBalances(ctx))
+		one.checkBalances(ctx), three.checkBalances(ctx), governed.checkBalances(ctx))
 }
 
 // A bank is a ledger with funded accounts.
 type bank struct {
 	*ledger
+	hasRules  bool
 	secret    string             // of the tenant's access key
 	gateway   *localnode.Process // nil without -tenant
 	transfers atomic.Int64
@@ -91,17 +93,21 @@ func (b *bank) open(ctx context.Context, l *lab, members int) (err error) {
 	if b.ledger, err = l.startLedger(ctx, ledgerOptions{members: members}); err != nil {
 		return err
 	}
-	if *asTenant {
-		for _, k := range []client.AccessKey{{Name: "admin", Role: "admin"}, {Name: "bank", Tenant: "bank", Prefixes: []string{"accounts/", "transfers/"}}} {
-			if b.secret, err = b.addKey(ctx, k); err != nil {
-				return err
-			}
-			b.useKey(b.secret)
-		}
-		if err := b.startGateway(ctx, l); err != nil {
+	if err := b.fund(ctx); err != nil || !*asTenant {
+		return err
+	}
+
+	for _, k := range []client.AccessKey{{Name: "admin", Role: "admin"}, {Name: "bank", Tenant: "bank", Prefixes: []string{"accounts/", "transfers/"}}} {
+		if b.secret, err = b.addKey(ctx, k); err != nil {
 			return err
 		}
+		b.useKey(b.secret)
 	}
+	return b.startGateway(ctx, l)
+}
+
+// fund opens the accounts, and then declares their rules if the bank has any.
+func (b *bank) fund(ctx context.Context) error {
 	ops := make([]client.BatchOp, 1+*accounts)
 	for i := range ops {
 		ops[i] = client.BatchOp{Op: client.OpAdd, Key: accountKey(i), Amount: big.NewInt(openingBalance)}
@@ -111,12 +117,22 @@ func (b *bank) open(ctx context.Context, l *lab, members int) (err error) {
 			return err
 		}
 	}
-	return nil
+	if !b.hasRules {
+		return nil
+	}
+
+	_, err := b.plain.SetAccountRules(ctx, client.AccountRules{Records: "transfers/",
+		Accounts: []client.AccountLine{{Prefix: "accounts/", Unit: "EUR", Min: "0"}}})
+	return err
+}
+
+func (b *bank) goRows(name string) []paymentRow {
+	hot := func() int { return 0 }
+	return []paymentRow{b.newRow(name+", hot", hot, false), b.newRow(name+", spread", randomAccount, false), b.newRow(name+", hot, proven", hot, true)}
 }
 
 func (b *bank) rows(name string) []paymentRow {
-	hot := func() int { return 0 }
-	rows := []paymentRow{b.newRow(name+", hot", hot, false), b.newRow(name+", spread", randomAccount, false), b.newRow(name+", hot, proven", hot, true)}
+	rows := b.goRows(name)
 	if b.gateway != nil {
 		rows = append(rows, b.gatewayRow(name+", hot, proven"))
 	}
