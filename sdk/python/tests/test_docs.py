@@ -1,5 +1,6 @@
 """Runs the README, the guide and the example, and the quick start with each way to install."""
 
+import json
 import re
 import shutil
 import subprocess
@@ -44,9 +45,12 @@ def test_guide(scribe_node: Node, tmp_path: Path) -> None:
     check_script(sys.executable, code, scribe_node, tmp_path)
 
 
-def test_readme(scribe_node: Node, tmp_path: Path) -> None:
-    [code] = code_blocks(ROOT / "README.md", "python")
-    check_script(sys.executable, code, scribe_node, tmp_path)
+def test_readme(tmp_path: Path) -> None:
+    readme = ROOT / "README.md"
+    [rules] = re.findall(r"accounts set - <<'END'\n(.*?)^END", readme.read_text("utf-8"), re.M | re.S)
+    [code] = code_blocks(readme, "python")
+    with run_node(rules=json.loads(rules)) as node:
+        check_script(sys.executable, code, node, tmp_path)
 
 
 def test_payments_example(tmp_path: Path) -> None:

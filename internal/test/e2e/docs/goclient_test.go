@@ -11,7 +11,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
 )
 
-// checkAccounts runs the payments and holds of the modeling guide.
+// checkAccounts runs the payments of the modeling guide.
 const checkAccounts = `
 func checkAccounts(ctx context.Context, c *client.Client) {
 	want := func(step string, got, want error) {
@@ -27,25 +27,11 @@ func checkAccounts(ctx context.Context, c *client.Client) {
 	for range 2 {
 		want("pay", pay(ctx, c, "1", "ann", "bob", 10), nil)
 		want("reuse an id", pay(ctx, c, "1", "ann", "bob", 11), errReusedID)
-		want("reserve", reserve(ctx, c, "h", "ann", 80), nil)
-		want("spend held money", pay(ctx, c, "2", "ann", "bob", 11), errInsufficientFunds)
+		want("overdraw", pay(ctx, c, "2", "ann", "bob", 91), errInsufficientFunds)
 	}
-	want("reserve held money", reserve(ctx, c, "i", "ann", 11), errInsufficientFunds)
-	want("capture a declined hold", capture(ctx, c, "i", "ann", "bob", 11), errNoAccount)
-	want("capture", capture(ctx, c, "h", "ann", "bob", 30), nil)
-	if closeHold(ctx, c, "h", "ann") == nil {
-		log.Fatal("a hold with money was closed")
-	}
-	for range 2 {
-		want("reserve again", reserve(ctx, c, "h", "ann", 80), nil)
-		want("capture again", capture(ctx, c, "h", "ann", "bob", 30), nil)
-		want("release", release(ctx, c, "h", "ann", 50), nil)
-		want("close", closeHold(ctx, c, "h", "ann"), nil)
-	}
-	want("a declined id after the release", pay(ctx, c, "2", "ann", "bob", 11), errInsufficientFunds)
 	_, err = c.Put(ctx, "credit/ann/1", []byte("5"), client.PutOptions{})
 	want("credit line", err, nil)
-	want("overdraft", transfer(ctx, c, "3", "ann", "bob", 65), nil)
+	want("overdraft", transfer(ctx, c, "3", "ann", "bob", 95), nil)
 	var balances string
 	for e, err := range c.Range(ctx, client.RangeOptions{Prefix: "accounts/"}) {
 		want("range", err, nil)
