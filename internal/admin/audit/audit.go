@@ -124,7 +124,9 @@ func (a *Auditor) State() *State {
 // p's checkpoint. The state keeps the findings of r, because no later step reads those entries.
 func (a *Auditor) saveProgress(r *Report, p *treeCursor, sorted []tlog.Descriptor, times *timeCheck, rows *rowTally) error {
 	a.state.nextExtract = earliest(a.state.nextExtract, rows.extract)
-	a.state.rules.Next = earliest(a.state.rules.Next, rows.rules)
+	if rows.hasRules {
+		a.state.rules.begin()
+	}
 	a.state.indexes, *rows = a.state.indexes.with(rows, p.frontier.Size()), rows.empty()
 	a.state.LastTime = nil
 	if times.last != nil && times.next == p.frontier.Size() {

@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 
+	"github.com/scribe-ledger/scribe/internal/payments/accounts"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/segfile"
 	"github.com/scribe-ledger/scribe/sign"
@@ -93,6 +94,11 @@ func (b *Bucket) Close() error { return b.ranges.Close() }
 
 // Name implements Source.
 func (b *Bucket) Name() string { return b.store.Name() }
+
+// HasBooks reports whether the published ledger has had a book.
+func (b *Bucket) HasBooks(context.Context) bool {
+	return b.published.State.Setting(accounts.Setting) != ""
+}
 
 // Keys returns the signing keys that the archive lists. They are only as trustworthy as the
 // archive.

@@ -63,6 +63,6 @@ func canConfirm(o stepOutcome) bool {
 // 0. That is what lets canConfirm rely on the entries of earlier steps.
 func mustRestart(s *State, opts *Options) bool {
 	lacksValues := s.NoValues && !opts.NoValues
-	lacksNewerChecks := s.predatesRules || (opts.Confirm && !s.isComplete)
+	lacksNewerChecks := opts.Confirm && !s.isComplete
 	return opts.All || lacksValues || lacksNewerChecks
 }

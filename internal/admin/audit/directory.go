@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
+	"github.com/scribe-ledger/scribe/internal/payments/accounts"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/segfile"
@@ -89,6 +90,9 @@ func (d *Directory) Close() (err error) {
 
 // Name implements Source.
 func (d *Directory) Name() string { return d.dir }
+
+// HasBooks reports whether the ledger has had a book by its last seal.
+func (d *Directory) HasBooks(context.Context) bool { return d.state.Setting(accounts.Setting) != "" }
 
 // Checkpoint implements Source. It returns the newest checkpoint that the segments cover.
 func (d *Directory) Checkpoint(context.Context) (string, error) {

@@ -54,7 +54,7 @@ type indexPart struct {
 }
 
 // A rowTally collects what the entries in [from, to) contribute to an indexState, and finds
-// their first extract record and their first rules.
+// their first extract record.
 type rowTally struct {
 	known    *indexState // may be nil; is not modified
 	from, to uint64
@@ -68,7 +68,7 @@ type rowTally struct {
 	fence    *uint64 // the seq of the first fence
 	invalid  *uint64 // the seq of an entry that does not belong under system.Root
 	extract  *uint64 // the seq of the first extract record or status
-	rules    *uint64 // the seq of the first entry that changes a book
+	hasRules bool    // an entry changes a book
 	buffer   []byte
 
 	hasSupplements bool // a row of a supplement was added
@@ -122,7 +122,7 @@ func (t *rowTally) add(e *sstable.Entry) {
 		return
 	}
 	if e.Principal == accounts.Principal {
-		t.rules = earliest(t.rules, new(e.Seq))
+		t.hasRules = true
 	}
 
 	switch {
@@ -242,7 +242,7 @@ func (t *rowTally) merge(o *rowTally) {
 	t.hasSupplements, t.extract = t.hasSupplements || o.hasSupplements, earliest(t.extract, o.extract)
 	t.changes, t.invalid = append(t.changes, o.changes...), cmp.Or(t.invalid, o.invalid)
 	t.statuses, t.fence = append(t.statuses, o.statuses...), earliest(t.fence, o.fence)
-	t.rules = earliest(t.rules, o.rules)
+	t.hasRules = t.hasRules || o.hasRules
 }
 
 // negate turns a tally of documents into one that takes them out of a balance.

@@ -10,10 +10,25 @@ import (
 
 // ruleProgress is how far the account rules have been checked.
 type ruleProgress struct {
-	// Next is the seq at which the check resumes. It is nil while no audited entry needs the check.
+	// Next is the seq at which the check resumes. It is nil until the ledger has had a book, so that
+	// the state of any other ledger stays in the format of feature level 10.
 	Next *uint64 `json:"next,omitempty"`
 	// Books has the seqs of the entries that store the books at Next.
 	Books []uint64 `json:"books,omitempty"`
+}
+
+// begin schedules the check, unless it has begun. It starts at seq 0, because an auditor that does not know
+// account rules may have passed over a declaration.
+func (p *ruleProgress) begin() {
+	if p.Next == nil {
+		p.Next = new(uint64)
+	}
+}
+
+// A bookSource is a Source that states whether its ledger has books. That only matters for entries which an
+// older auditor has audited: the audit finds any other declaration by itself.
+type bookSource interface {
+	HasBooks(ctx context.Context) bool
 }
 
 // A BookCoverage states that a book's current rules were checked from their entry on.
@@ -31,6 +46,11 @@ func (a *Auditor) skipRules(r *Report, reason string) {
 
 // checkRules replays the entries that the account rules have not been checked for.
 func (a *Auditor) checkRules(ctx context.Context, l *catalogLoader, r *Report) error {
+	mayHaveMissedBook := a.state.rules.Next == nil && r.Before > 0
+	if s, ok := l.source.(bookSource); ok && mayHaveMissedBook && s.HasBooks(ctx) {
+		a.state.rules.begin()
+	}
+
 	progress := a.state.rules
 	if progress.Next == nil {
 		return nil
@@ -63,15 +83,12 @@ func (a *Auditor) checkRules(ctx context.Context, l *catalogLoader, r *Report) e
 		r.skip(fmt.Sprintf("the transfer in entry %d, which does not end within the checkpoint", next))
 	}
 
-	progress = ruleProgress{Books: check.Books()}
+	progress = ruleProgress{Next: &next, Books: check.Books()}
 	if books, err = history.readEntries(progress.Books); err != nil {
 		return err
 	}
 	for _, e := range books {
 		r.Books = append(r.Books, BookCoverage{Key: e.Key, Since: e.Seq})
-	}
-	if len(books) > 0 {
-		progress.Next = &next
 	}
 	a.state.rules = progress
 	return a.saveFindings(r)

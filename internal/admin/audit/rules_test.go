@@ -1,6 +1,7 @@
 package audit
 
 import (
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"regexp"
@@ -235,20 +236,38 @@ func TestAnIncompleteTransferIsNotConfirmed(t *testing.T) {
 	}
 }
 
-func TestAStateWithoutRulesStartsAgain(t *testing.T) {
-	f, _ := forgeLedger(t, "t/+rules rules first; a/x=0; !a/x=5")
+// A feedWithBooks states that its ledger has books.
+type feedWithBooks struct{ *memoryFeed }
+
+func (feedWithBooks) HasBooks(context.Context) bool { return true }
+
+func TestOnlyALedgerWithBooksHasRulesInItsState(t *testing.T) {
+	f, _ := forgeLedger(t, "a/x=5; t/+rules rules first")
+	a := f.auditor(nil, Options{})
+	for _, f.size = range []uint64{1, 2} {
+		f.runAudit(a)
+		if state := string(a.State().Encode()); strings.Contains(state, `"rules"`) != (f.size == 2) {
+			t.Errorf("the state of %d entries is %s", f.size, state)
+		}
+	}
+}
+
+func TestRulesThatAnOlderAuditorHasPassedAreChecked(t *testing.T) {
+	f, seq := forgeLedger(t, "t/+rules rules first; a/x=0; !a/x=5; t/+rules rules first")
 	f.size = 2
 	a := f.auditor(nil, Options{})
 	f.runAudit(a)
-	f.size = 0
-
 	saved := a.State().Encode()
 	older := regexp.MustCompile(`,\s*"rules":\s*\{[^}]*\}`).ReplaceAll(saved, nil)
-	for before, text := range map[uint64][]byte{2: saved, 0: older} {
-		state, err := DecodeState(text)
+
+	// The audit learns of the book from the source's statement, or from the next change of its rules.
+	for size, source := range map[uint64]Feed{3: feedWithBooks{f}, 4: f} {
+		state, err := DecodeState(older)
 		testkit.NoError(t, err)
-		if r := f.runAudit(f.auditor(state, Options{})); r.Before != before || len(r.Findings) != 1 {
-			t.Errorf("resumed at %d instead of %d, with %v", r.Before, before, r.Findings)
+		f.size = size
+		r, err := f.auditor(state, Options{}).Feed(t.Context(), source)
+		if err != nil || r.Before != 2 || len(r.Findings) != 1 || *r.Findings[0].Seq != seq {
+			t.Errorf("%d entries: resumed at %d, with %v, %v", size, r.Before, r.Findings, err)
 		}
 	}
 

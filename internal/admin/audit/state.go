@@ -32,8 +32,6 @@ type State struct {
 	// nextExtract, if set, is the seq from which the audited entries have unchecked extract records or statuses.
 	nextExtract *uint64
 	rules       ruleProgress
-	// predatesRules indicates that an auditor which does not know account rules has audited the entries.
-	predatesRules bool
 
 	findings []Finding
 	answers  map[string]logMark // see encodeRuns
@@ -49,7 +47,7 @@ func (s *State) restart() {
 		s.indexes, s.findings = nil, slices.DeleteFunc(slices.Clone(s.findings), Finding.isDamage)
 	}
 	s.Edge, s.Sorted, s.LastTime, s.NoValues, s.indexes = nil, nil, nil, false, s.indexes.restarted()
-	s.nextExtract, s.rules, s.predatesRules = nil, ruleProgress{}, false
+	s.nextExtract, s.rules = nil, ruleProgress{}
 }
 
 // maxSorted limits the number of saved roots. An omitted root is recomputed when the ledger records
@@ -70,7 +68,7 @@ type progressText struct {
 	Indexes    *indexState  `json:"indexes,omitempty"`
 
 	NextExtract *uint64            `json:"next_extract,omitempty"`
-	Rules       *ruleProgress      `json:"rules,omitempty"`
+	Rules       ruleProgress       `json:"rules,omitzero"`
 	Findings    []Finding          `json:"findings,omitempty"`
 	Answers     map[string]logMark `json:"answers,omitempty"`
 	Complete    bool               `json:"complete,omitempty"`
@@ -101,10 +99,7 @@ func (s *State) Encode() []byte {
 	edge := s.currentFrontier()
 	t := progressText{LastTime: s.LastTime, Checkpoint: s.Checkpoint.Note, Source: s.Source, NoValues: s.NoValues,
 		Edge: base64.StdEncoding.EncodeToString(edge.Marshal()), Indexes: s.indexes, NextExtract: s.nextExtract,
-		Findings: s.findings, Answers: s.answers, Complete: s.isComplete}
-	if !s.predatesRules {
-		t.Rules = &s.rules
-	}
+		Rules: s.rules, Findings: s.findings, Answers: s.answers, Complete: s.isComplete}
 	for i := range s.Sorted {
 		t.Sorted = append(t.Sorted, sortedText{s.Sorted[i].ID(), s.Sorted[i].Root.String()})
 	}
@@ -190,10 +185,7 @@ func StateOf(shared trust.State) (*State, error) {
 		return wrong("next_extract", errors.New("is not an audited entry"))
 	}
 
-	s.predatesRules = t.Rules == nil
-	if t.Rules != nil {
-		s.rules = *t.Rules
-	}
+	s.rules = t.Rules
 	if !s.rules.isWithin(s.Audited()) {
 		return wrong("rules", errors.New("refer to entries that are not audited"))
 	}

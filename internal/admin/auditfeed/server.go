@@ -58,6 +58,12 @@ func (s *Server) LedgerSize() uint64 { return s.size }
 // IsCurrent reports whether the last checkpoint covers all that was committed when it was requested.
 func (s *Server) IsCurrent() bool { return s.isCurrent }
 
+// HasBooks reports whether the server lists a book. After an error, the next step asks again.
+func (s *Server) HasBooks(ctx context.Context) bool {
+	books, _ := s.Client.AccountRules(ctx)
+	return len(books) > 0
+}
+
 // KeyChanges implements audit.Source.
 func (s *Server) KeyChanges(ctx context.Context) ([]string, error) {
 	return s.Client.FetchKeyChanges(ctx)
