@@ -223,7 +223,7 @@ func TestDecidedFiles(t *testing.T) {
 }
 
 func TestEscapedFormulasRoundTrip(t *testing.T) {
-	for _, cell := range []string{"=1+1", "'=1+1", "''@a", " -x", "'t Hooft", "'", "' =a", "-5"} {
+	for _, cell := range []string{"=1+1", "'=1+1", "''@a", " -x", "'t Hooft", "'", "' =a", "-5", "'-5", "-$400.00", "'-$400.00", "''-3.20 €"} {
 		value := string(appendField(appendField([]byte("{"), "id", "1"), "=a", cell)) + "}"
 		file, _, err := write(WriteOptions{Format: CSV}, values(value)...)
 		if err != nil {
@@ -231,6 +231,21 @@ func TestEscapedFormulasRoundTrip(t *testing.T) {
 		}
 		if got, _, err := (readCase{text: file, o: ReadOptions{FormulaEscapes: Drop}}).read(t); err != nil || got != "1="+value {
 			t.Errorf("%q: %s, %v", file, got, err)
+		}
+	}
+}
+
+// Exports of 0.9.0 escape amounts too.
+func TestEscapedAmountsAreRestored(t *testing.T) {
+	for written, want := range map[string]string{
+		"'-$400.00": "-$400.00", "'-3.20 €": "-3.20 €", "''-$400.00": "'-$400.00", "-$400.00": "-$400.00",
+		"'$400.00": "'$400.00", "'-5": "'-5",
+	} {
+		for choice, want := range map[Choice]string{Drop: want, Keep: written} {
+			got, _, err := (readCase{text: "id,a\n1," + written + "\n", o: ReadOptions{FormulaEscapes: choice}}).read(t)
+			if err != nil || got != `1={"id":"1","a":"`+want+`"}` {
+				t.Errorf("%q with %v: %s, %v", written, choice, got, err)
+			}
 		}
 	}
 }

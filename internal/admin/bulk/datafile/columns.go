@@ -111,14 +111,20 @@ var signedAmount = regexp.MustCompile(`^[-+](\p{Sc}[ \x{a0}]?` + amountDigits + 
 
 const amountDigits = `[.,]?\d+([.,' \x{a0}\x{202f}]\d+)*`
 
-// isFormula reports whether a spreadsheet might evaluate cell. Some skip leading spaces or accept
-// full-width signs. A sign on its own is text.
-func isFormula(cell string) bool {
-	cell = strings.TrimSpace(cell)
+// resemblesFormula reports whether cell starts like a formula after its apostrophes, and is no number. Some
+// spreadsheets skip leading spaces or accept full-width signs. A sign on its own is text.
+func resemblesFormula(cell string) bool {
+	cell = strings.TrimSpace(strings.TrimLeft(cell, "'"))
 	first, size := utf8.DecodeRuneInString(cell)
-	return len(cell) > size && strings.ContainsRune("=+-@＝＋－＠", first) && !isNumber(cell) && !signedAmount.MatchString(cell)
+	return len(cell) > size && strings.ContainsRune("=+-@＝＋－＠", first) && !isNumber(cell)
 }
 
-// needsEscape reports whether an export prefixes cell with an apostrophe. That includes a formula
-// that already has apostrophes, so that removing one apostrophe always restores the cell.
-func needsEscape(cell string) bool { return isFormula(strings.TrimLeft(cell, "'")) }
+// needsEscape reports whether an export prefixes cell with an apostrophe. That includes every cell
+// that looks escaped already, so that removing one apostrophe always restores the cell.
+func needsEscape(cell string) bool {
+	return resemblesFormula(cell) && !signedAmount.MatchString(strings.TrimSpace(cell))
+}
+
+// isEscaped reports whether an export can have added the first character of cell. That includes an
+// apostrophe before a signed amount, which the exports of 0.9.0 have.
+func isEscaped(cell string) bool { return strings.HasPrefix(cell, "'") && resemblesFormula(cell) }

@@ -95,7 +95,7 @@ func (d *delimitedRows) separatorHint(r row) byte {
 func (d *delimitedRows) unescapeFormulas(r row) {
 	for i, cell := range r.cells {
 		switch {
-		case !strings.HasPrefix(cell, "'") || d.FormulaEscapes == Keep || !needsEscape(cell):
+		case d.FormulaEscapes == Keep || !isEscaped(cell):
 		case d.FormulaEscapes == Drop:
 			r.cells[i] = cell[1:]
 		default:
