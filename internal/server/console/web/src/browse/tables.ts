@@ -14,6 +14,14 @@ const COLUMNS = [
 /** Matches -5, +1.5e3, -1.234,50, -1 234 and -5%. */
 const NUMBER = /^[-+]?[.,]?\d+(?:[.,' \u00a0\u202f]\d+)*\.?(?:[eE][-+]?\d+)?%?$/;
 
+const DIGITS = String.raw`[.,]?\d+(?:[.,' \u00a0\u202f]\d+)*`;
+
+/** Matches -$400.00 and -3.20 €. It allows no letter, because -R$5 and -EUR5 refer to cells. */
+const SIGNED_AMOUNT = new RegExp(
+  String.raw`^[-+](?:\p{Sc}[ \u00a0]?${DIGITS}|${DIGITS}[ \u00a0\u202f]?\p{Sc})$`,
+  "u",
+);
+
 /** Returns what precedes the first entry. The byte-order mark makes Excel detect UTF-8. */
 export function encodeHeader(format: TableFormat): string {
   return format === "csv" ? `\ufeff${COLUMNS.join()}\r\n` : "";
@@ -52,7 +60,10 @@ export function encodeEntry(format: TableFormat, entry: Row): string {
 /** Quotes a cell and defuses a formula, by the rules of `scribe export`. */
 export function encodeCell(cell: string): string {
   const trimmed = cell.replace(/^'*[\s\u0085]*/, "").trimEnd();
-  if (/^[=+\-@＝＋－＠][^]/.test(trimmed) && !NUMBER.test(trimmed)) cell = "'" + cell;
+  const resemblesFormula = /^[=+\-@＝＋－＠][^]/.test(trimmed) && !NUMBER.test(trimmed);
+  // An import would take an amount's own apostrophe for an escape.
+  const isBareAmount = !cell.startsWith("'") && SIGNED_AMOUNT.test(trimmed);
+  if (resemblesFormula && !isBareAmount) cell = "'" + cell;
   return /["\r\n,;\t]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell;
 }
 
