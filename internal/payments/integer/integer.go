@@ -99,6 +99,9 @@ func (x Int) Append(b []byte) []byte {
 
 // Big returns x as a new big.Int.
 func (x Int) Big() *big.Int {
+	if small := int64(x.lo); x.hi == small>>63 {
+		return big.NewInt(small) // It needs fewer allocations.
+	}
 	n := big.NewInt(x.hi)
 	return n.Add(n.Lsh(n, 64), new(big.Int).SetUint64(x.lo))
 }

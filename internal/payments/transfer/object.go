@@ -5,11 +5,14 @@ import (
 	"encoding/json"
 	"encoding/json/jsontext"
 	"errors"
+	"sync"
 )
 
 const whiteSpace = " \t\r\n"
 
 var errNoObject = errors.New("no JSON object")
+
+var decoders = sync.Pool{New: func() any { return new(jsontext.Decoder) }}
 
 // An object has the fields of a JSON object that are not null. Decoding into a struct would instead ignore
 // the case of names, and merge a repeated field with the earlier one.
@@ -19,6 +22,51 @@ type object map[string]json.RawMessage
 // one level deeper than the deepest data that a client accepts. The fields may share memory with text.
 func decodeObject(text []byte) (object, error) {
 	s := objectScanner{rest: text}
+	fields, err := s.readObject()
+	if err != nil {
+		return nil, err
+	}
+
+	if len(bytes.TrimLeft(s.rest, whiteSpace)) > 0 {
+		return nil, errors.New("text after the object")
+	}
+	return fields, nil
+}
+
+// decodeObjects decodes a valid JSON value that should be an array. An element that is no object is nil.
+func decodeObjects(value []byte) (elements []object, isArray bool) {
+	s := objectScanner{rest: value}
+	if !s.skip("[") {
+		return nil, false
+	}
+
+	for !s.skip("]") {
+		s.skip(",")
+		fields, err := s.readObject()
+		if err != nil {
+			_, err = s.readValue()
+		}
+		if err != nil {
+			return nil, false
+		}
+		elements = append(elements, fields)
+	}
+	return elements, true
+}
+
+// An objectScanner reads the punctuation of an object, and leaves names and values to the decoder.
+type objectScanner struct{ rest []byte }
+
+// skip skips a delimiter, and reports whether it came next.
+func (s *objectScanner) skip(delimiter string) (isFound bool) {
+	if len(s.rest) > 0 && s.rest[0] <= ' ' { // Records rarely have white space, and TrimLeft is slow to start.
+		s.rest = bytes.TrimLeft(s.rest, whiteSpace)
+	}
+	s.rest, isFound = bytes.CutPrefix(s.rest, []byte(delimiter))
+	return isFound
+}
+
+func (s *objectScanner) readObject() (object, error) {
 	if !s.skip("{") {
 		return nil, errNoObject
 	}
@@ -37,23 +85,7 @@ func decodeObject(text []byte) (object, error) {
 			delete(fields, name)
 		}
 	}
-
-	if len(bytes.TrimLeft(s.rest, whiteSpace)) > 0 {
-		return nil, errors.New("text after the object")
-	}
 	return fields, nil
-}
-
-// An objectScanner reads the punctuation of an object, and leaves names and values to the decoder.
-type objectScanner struct {
-	rest    []byte
-	decoder *jsontext.Decoder // nil until a value is not a plain string
-}
-
-// skip skips a delimiter, and reports whether it came next.
-func (s *objectScanner) skip(delimiter string) (isFound bool) {
-	s.rest, isFound = bytes.CutPrefix(bytes.TrimLeft(s.rest, whiteSpace), []byte(delimiter))
-	return isFound
 }
 
 func (s *objectScanner) readField() (name string, value json.RawMessage, _ error) {
@@ -79,17 +111,19 @@ func (s *objectScanner) readValue() (json.RawMessage, error) {
 		return value, nil
 	}
 
-	if s.decoder == nil {
-		s.decoder = new(jsontext.Decoder)
-	}
-	s.decoder.Reset(bytes.NewBuffer(s.rest), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
-	value, err := s.decoder.ReadValue()
+	decoder := decoders.Get().(*jsontext.Decoder)
+	defer decoders.Put(decoder)
+	decoder.Reset(bytes.NewBuffer(s.rest), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+	value, err := decoder.ReadValue()
 	if err != nil {
 		return nil, err
 	}
 
-	s.rest = s.rest[s.decoder.InputOffset():]
-	return bytes.Clone(value), nil
+	// The decoder's result is valid only until its next use.
+	end := int(decoder.InputOffset())
+	own := s.rest[end-len(value) : end : end]
+	s.rest = s.rest[end:]
+	return own, nil
 }
 
 // measurePlainString returns the size, with its quotes, of the string of unescaped ASCII that starts text, or

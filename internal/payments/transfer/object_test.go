@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"maps"
+	"reflect"
 	"testing"
 )
 
@@ -29,6 +30,30 @@ func FuzzDecodeObject(f *testing.F) {
 		isSame := maps.EqualFunc(got, want, func(a, b json.RawMessage) bool { return bytes.Equal(a, b) })
 		if (err == nil) != isObject || (isObject && !isSame) {
 			t.Errorf("%q: got %q and %v, want %q", text, got, err, want)
+		}
+	})
+}
+
+// FuzzDecodeObjects compares decodeObjects with decodeObject for each element that package json finds.
+func FuzzDecodeObjects(f *testing.F) {
+	for _, seed := range []string{`[]`, `[ ]`, `[{}]`, `[ {"a":"]"} , {"b":[{}]} ]`, `[1,null,"{",[{}],{"a":true}]`, `{}`, `"["`, `7`} {
+		f.Add([]byte(seed))
+	}
+
+	f.Fuzz(func(t *testing.T, text []byte) {
+		if !json.Valid(text) {
+			return
+		}
+		var elements []json.RawMessage
+		wantArray := json.Unmarshal(text, &elements) == nil && elements != nil
+		var want []object
+		for _, element := range elements {
+			fields, _ := decodeObject(element)
+			want = append(want, fields)
+		}
+
+		if got, isArray := decodeObjects(text); isArray != wantArray || !reflect.DeepEqual(got, want) {
+			t.Errorf("%q: got %q and %t, want %q", text, got, isArray, want)
 		}
 	})
 }

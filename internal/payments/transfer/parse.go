@@ -27,15 +27,11 @@ func Parse(value []byte) (*Record, error) {
 	}
 	var p parser
 	fields := p.object(value, "value")
-	p.decode(fields, "outcome", &r.Outcome)
-	p.decode(fields, "has_subject", &r.HasSubject)
-	p.decode(fields, "salt", &r.Salt)
+	r.Outcome = p.text(fields, "outcome")
+	r.HasSubject = p.flag(fields, "has_subject")
+	r.Salt = p.text(fields, "salt")
 	r.Data = slices.Clone(fields["data"])
-	var adds []json.RawMessage
-	p.require(fields, "adds", &adds)
-	for _, add := range adds {
-		r.Adds = append(r.Adds, p.add(add))
-	}
+	r.Adds = p.adds(fields["adds"])
 	if hold := fields["hold"]; hold != nil {
 		r.Hold = p.hold(hold)
 	}
@@ -100,46 +96,73 @@ func UnwrapData(value []byte) (data json.RawMessage, isWrapped bool) {
 	return data, err == nil && len(fields) == 0
 }
 
-// decode decodes a field, unless it is omitted.
-func (p *parser) decode(fields object, name string, into any) {
+// text returns a string, or "" if the field is omitted.
+func (p *parser) text(fields object, name string) string {
 	value := fields[name]
 	if value == nil {
-		return
+		return ""
 	}
 
-	var err error
-	if text, isString := into.(*string); isString {
-		*text, err = decodeString(value)
-	} else {
-		err = json.Unmarshal(value, into)
-	}
+	text, err := decodeString(value)
 	if err != nil {
 		p.fail("its field %s has the wrong type", name)
 	}
+	return text
 }
 
-func (p *parser) require(fields object, name string, into any) {
+func (p *parser) requiredText(fields object, name string) string {
 	if fields[name] == nil {
 		p.fail("it lacks the field %s", name)
 	}
-	p.decode(fields, name, into)
+	return p.text(fields, name)
+}
+
+// flag returns a boolean, or false if the field is omitted.
+func (p *parser) flag(fields object, name string) bool {
+	value := string(fields[name])
+	if value != "" && value != "true" && value != "false" {
+		p.fail("its field %s has the wrong type", name)
+	}
+	return value == "true"
 }
 
 // number returns the text of a number, or "" if the field is omitted.
-func (p *parser) number(fields object, name string) (text string) {
-	p.decode(fields, name, &text)
+func (p *parser) number(fields object, name string) string {
+	if fields[name] == nil {
+		return ""
+	}
+
+	text := p.text(fields, name)
 	n, err := integer.Parse([]byte(text))
-	if isShortest := err == nil && n.String() == text; fields[name] != nil && !isShortest {
+	if isShortest := err == nil && n.String() == text; !isShortest {
 		p.fail("its %s %.50q is not an integer in its shortest form", name, text)
 	}
 	return text
 }
 
-func (p *parser) add(text []byte) Add {
-	fields := p.object(text, "add")
+func (p *parser) adds(value []byte) (adds []Add) {
+	elements, isArray := decodeObjects(value)
+	if value == nil {
+		p.fail("it lacks the field adds")
+	} else if !isArray {
+		p.fail("its field adds has the wrong type")
+	}
+
+	adds = slices.Grow(adds, len(elements))
+	for _, fields := range elements {
+		adds = append(adds, p.add(fields))
+	}
+	return adds
+}
+
+func (p *parser) add(fields object) Add {
+	if fields == nil {
+		p.fail("its add is not a JSON object")
+	}
+
 	add := Add{Amount: p.number(fields, "amount"), Min: p.number(fields, "min"), Max: p.number(fields, "max")}
-	p.require(fields, "key", &add.Key)
-	p.decode(fields, "if_exists", &add.IfExists)
+	add.Key = p.requiredText(fields, "key")
+	add.IfExists = p.flag(fields, "if_exists")
 	if add.Amount == "" {
 		p.fail("an add lacks its amount")
 	}
@@ -149,9 +172,9 @@ func (p *parser) add(text []byte) Add {
 func (p *parser) reason(text []byte) *Reason {
 	fields := p.object(text, "reason")
 	reason := &Reason{Balance: p.number(fields, "balance")}
-	p.require(fields, "code", &reason.Code)
+	reason.Code = p.requiredText(fields, "code")
 	if reason.Code != Voided {
-		p.require(fields, "key", &reason.Key)
+		reason.Key = p.requiredText(fields, "key")
 	}
 	return reason
 }
@@ -159,6 +182,6 @@ func (p *parser) reason(text []byte) *Reason {
 func (p *parser) hold(text []byte) *Hold {
 	fields := p.object(text, "hold")
 	hold := &Hold{Timeout: p.number(fields, "timeout")}
-	p.require(fields, "action", &hold.Action)
+	hold.Action = p.requiredText(fields, "action")
 	return hold
 }
