@@ -10,11 +10,46 @@ import (
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
+var walletRules = client.AccountRules{Records: "t/",
+	Accounts: []client.AccountLine{{Prefix: "w/", Unit: "EUR", Min: "0"}, {Prefix: "w/bank", Min: "none"}}}
+
+func TestRejectionByABookIsDefinite(t *testing.T) {
+	c, cli := newNodeCLI(t)
+	cli.env[detailedExitEnv] = "1"
+	_, err := c.SetAccountRules(t.Context(), walletRules)
+	testkit.NoError(t, err)
+	if status, _, stderr := cli.run("holds", "reserve", "t/1", "w/bank", "50", "--for", "1h"); status != exitOK {
+		t.Fatal(stderr)
+	}
+
+	for _, step := range []struct {
+		args   string
+		status int
+		want   string // in the error
+	}{
+		{"pay t/2 w/ann w/shop 5", exitConflict, `"w/ann" breaks the account rule minimum`},
+		{"holds reserve t/2 w/ann 5 --for 1h", exitConflict, `"w/ann" breaks the account rule minimum`},
+		{"holds capture t/1 other 5", exitConflict, `"other" breaks the account rule unit`},
+		{"holds capture t/1 w/shop 51", exitConflict, "it takes 51 of 50"},
+		{"holds capture t/2 w/shop 5", exitNotFound, `"t/2": no hold has this key`},
+	} {
+		status, stdout, stderr := cli.run(strings.Fields(step.args)...)
+		isExplained := strings.Contains(stderr, step.want) && strings.HasSuffix(stderr, "; nothing was written\n")
+		if status != step.status || stdout != "" || !isExplained {
+			t.Errorf("%s: got %d, %q and %q, want %d and %q", step.args, status, stdout, stderr, step.status, step.want)
+		}
+	}
+
+	violation := &client.Error{Code: client.CodeRuleViolated}
+	if isRejectedByBook(&client.OutcomeUnknownError{Err: violation}) {
+		t.Error("a rejection after an attempt with an unknown outcome counts as definite")
+	}
+}
+
 func TestHoldsCommands(t *testing.T) {
 	c, cli := newNodeCLI(t)
 	cli.env[detailedExitEnv] = "1"
-	_, err := c.SetAccountRules(t.Context(), client.AccountRules{Records: "t/",
-		Accounts: []client.AccountLine{{Prefix: "w/", Unit: "EUR", Min: "0"}, {Prefix: "w/bank", Min: "none"}}})
+	_, err := c.SetAccountRules(t.Context(), walletRules)
 	testkit.NoError(t, err)
 
 	// The reservation needs the first transfer, and the last transfer needs the capture.
@@ -30,12 +65,9 @@ func TestHoldsCommands(t *testing.T) {
 		want       string // the start of the output
 	}{
 		{"pay t/0 w/bank w/ann 100", "", exitOK, "applied"},
-		{"holds capture t/1 w/shop 30", "", exitNotFound, "unknown  t/1"},
-		{"holds reserve t/1 w/ann 50 --for 1h", "", exitConflict, "unknown  t/1"},
 		{"holds reserve t/1 w/ann 50 --for 1h --min 0", "", exitOK, "applied  t/1  balances 50 50\n"},
 		{"holds reserve t/2 w/ann 51 --for 1h --min 0", "", exitConflict, "declined  t/2  bound_violated w/ann  balance 50\n"},
 		{"holds expire --state " + filepath.Join(dir, "state"), "", exitOK, ""},
-		{"holds capture t/1 w/shop 51", "", exitConflict, "unknown  t/1"},
 		{"holds capture t/1 w/shop 30 --max 29", "", exitConflict, "unknown  t/1"},
 		{"holds capture", `{"key":"t/1","adds":[{"key":"w/shop","amount":28},{"key":"w/fees","amount":2}]}`, exitOK, "applied  t/1  balances 0 70 28 2\n"},
 		{"holds void t/1", "", exitConflict, "conflict  t/1\n"},

@@ -51,8 +51,8 @@ outcome under KEY. Run it as often as you like: a KEY has one outcome.
   declined        a bound or --if-exists failed, and KEY stays declined
   conflict        KEY belongs to a transfer with other content
 
-The command fails for a decline or a conflict. After any other failure, run it
-again to learn the outcome.
+The command fails for a decline or a conflict. A transfer that breaks an account
+rule writes nothing. After any other failure, run it again to learn the outcome.
 
 FILE or standard input has up to 10,000 independent transfers, as JSON objects
 one after another. Their fields are key, adds, data and subject. Each add has a
@@ -128,6 +128,10 @@ func (pc *payCmd) submit(ctx context.Context, c *client.Client, list *transferLi
 	if err := calljson.FindHeldBack(results); err != nil {
 		return err
 	}
+	if len(results) == 1 && isRejectedByBook(results[0].Err) {
+		// The line "unknown" would suggest that money may have moved.
+		return list.locateError(0, fmt.Errorf("%w; nothing was written", results[0].Err))
+	}
 
 	for i := range results {
 		if err := pc.out.printTransfer(list.Transfers[i].Key, &results[i]); err != nil {
@@ -135,6 +139,12 @@ func (pc *payCmd) submit(ctx context.Context, c *client.Client, list *transferLi
 		}
 	}
 	return list.summarize(results)
+}
+
+// isRejectedByBook reports whether a rule or the state of a hold has kept a call from writing anything.
+func isRejectedByBook(err error) bool {
+	isRejected := client.IsCode(err, client.CodeRuleViolated) || errors.Is(err, client.ErrHoldNotFound) || errors.Is(err, client.ErrHoldExceeded)
+	return isRejected && !errors.As(err, new(*client.OutcomeUnknownError))
 }
 
 // A transferList is the input of scribe pay. Lines is nil for the transfer of the arguments.
