@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"encoding/json"
 	"maps"
 	"math/big"
 	"regexp"
@@ -24,5 +25,13 @@ func TestUnprovenRejectionHasNoFacts(t *testing.T) {
 	p := classify(&client.Error{Status: 409, Code: client.CodeBoundViolated, Balance: big.NewInt(7), Seq: 1, HasSeq: true})
 	if p.Status != 409 || p.Balance != "" || p.Seq != nil || p.Proven != nil {
 		t.Errorf("got %#v", p)
+	}
+}
+
+func TestBrokenRuleIsNamedWithItsKey(t *testing.T) {
+	got, err := json.Marshal(classify(&client.Error{Status: 409, Code: client.CodeRuleViolated, Rule: "minimum", Key: "w/ann"}))
+	want := regexp.MustCompile(`^{"status":409,"code":"rule_violated","detail":"[^"]*","rule":"minimum","key":"w/ann"}$`)
+	if err != nil || !want.Match(got) {
+		t.Errorf("got %s, %v", got, err)
 	}
 }
