@@ -22,4 +22,7 @@
 // -incremental BIN instead fills a node, adds an index, and evicts all segments to its object store. It
 // counts the bytes of a full audit, and of another after 1,000 writes, 1,000 queries with signed answers
 // and 10 evidence files of 100 records.
+//
+// -transfers N instead builds two directories with the same N transfers between 10,000 accounts, one of
+// them under account rules. It alternates their audits, each in its own process and without a state.
 package main

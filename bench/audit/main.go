@@ -21,6 +21,7 @@ type plan struct {
 	Dir     string
 	Entries uint64
 	Nodes   uint64 // in the ledger tree and in the trees of all recorded segments
+	Books   int    // whose rules the audit must check
 	Bare    bool   // this run is the baseline
 	Hasher  bool   // the baseline uses merkle.Hasher
 	Profile string
@@ -40,6 +41,7 @@ func main() {
 	faults := flag.Bool("faults", false, "afterwards, inject 20 faults into a copy and check that an audit finds each one")
 	hasher := flag.Bool("hasher", false, "make the baseline hash with merkle.Hasher, like the audit, instead of sha256.Sum256")
 	bin := flag.String("incremental", "", "instead, measure audits through a node, with the programs in this `directory`")
+	transfers := flag.Int("transfers", 0, "instead, measure the cost of account rules for this many transfers")
 	child := flag.String("child", "", "for the program itself")
 	flag.Parse()
 	var err error
@@ -47,6 +49,8 @@ func main() {
 		err = measure.Answer(*child, os.Stdout, runOnce)
 	} else if *bin != "" {
 		err = measureIncremental(context.Background(), *bin, int(*entries))
+	} else if *transfers > 0 {
+		err = measureRules(*transfers, max(*rounds, 1), *profile)
 	} else {
 		err = run(*dir, *entries, *rounds, *profile, *faults, *hasher)
 	}
@@ -142,6 +146,9 @@ func runAudit(p plan) error {
 	}
 	if !r.Clean() || r.Entries != p.Entries {
 		return fmt.Errorf("%d entries of %d, %v", r.Entries, p.Entries, r.Findings)
+	}
+	if len(r.Books) != p.Books {
+		return fmt.Errorf("the audit has checked %d books instead of %d", len(r.Books), p.Books)
 	}
 	return nil
 }

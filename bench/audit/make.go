@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/scribe-ledger/scribe/internal/payments/integer"
 	"github.com/scribe-ledger/scribe/internal/test/dataset"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/merkle"
@@ -27,16 +28,25 @@ const (
 // A row is an entry to be written to a segment. The value of a put is derived from its number.
 type row struct {
 	key    [dataset.KeyBytes]byte
-	record []byte // the descriptor, for a segment entry
+	record []byte         // the descriptor, for a segment entry
+	given  *sstable.Entry // replaces key and number
 	seq    uint64
 	number uint64
 	leaf   merkle.Hash
 }
 
+func (r *row) putKey() []byte {
+	if r.given != nil {
+		return r.given.Key
+	}
+	return r.key[:]
+}
+
 // A maker writes a ledger's segments in order.
 type maker struct {
 	dir      string
-	left     uint64 // remaining puts
+	left     uint64           // remaining puts
+	given    []*sstable.Entry // all puts, or nil for those of package dataset
 	puts     uint64
 	next     uint64 // next seq
 	rows     []row  // of the current segment
@@ -48,8 +58,13 @@ type maker struct {
 
 // makeLedger builds a node's data directory.
 func makeLedger(dir string, entries uint64) (plan, error) {
-	m := &maker{dir: dir, left: entries, plan: plan{Dir: dir}}
-	if err := os.MkdirAll(filepath.Join(dir, segmentsName), 0o755); err != nil {
+	m := &maker{dir: dir, left: entries}
+	return m.writeLedger()
+}
+
+func (m *maker) writeLedger() (plan, error) {
+	m.plan.Dir = m.dir
+	if err := os.MkdirAll(filepath.Join(m.dir, segmentsName), 0o755); err != nil {
 		return m.plan, err
 	}
 	for m.left > 0 {
@@ -73,14 +88,24 @@ func (m *maker) addMemtable() {
 		m.add(row{record: d.Append(nil)}, tlog.Record{Op: tlog.OpSegment, Key: []byte(d.ID())}, d.Append(nil))
 	}
 	var key, value []byte
-	for range min(m.left, sealed) {
-		key, value = dataset.AppendKey(key[:0], m.puts), dataset.AppendValue(value[:0], m.puts)
-		m.add(row{key: [dataset.KeyBytes]byte(key), number: m.puts}, tlog.Record{Op: tlog.OpPut, Key: key}, value)
+	for n := 0; m.left > 0 && (n < sealed || m.isWithinTransfer()); n++ {
+		if m.given != nil {
+			e := m.given[m.puts]
+			m.add(row{given: e}, e.Record, e.Value)
+		} else {
+			key, value = dataset.AppendKey(key[:0], m.puts), dataset.AppendValue(value[:0], m.puts)
+			m.add(row{key: [dataset.KeyBytes]byte(key), number: m.puts}, tlog.Record{Op: tlog.OpPut, Key: key}, value)
+		}
 		m.puts++
 		m.left--
 	}
 	own := slices.Clone(m.rows[from:])
 	m.records = []tlog.Descriptor{m.describeSegment(own)}
+}
+
+// isWithinTransfer reports whether the next put is an add, which no entry may separate from its record.
+func (m *maker) isWithinTransfer() bool {
+	return m.given != nil && integer.IsBalance(m.given[m.puts].ContentType)
 }
 
 func (m *maker) add(r row, record tlog.Record, value []byte) {
@@ -99,7 +124,7 @@ func (m *maker) describeSegment(rows []row) tlog.Descriptor {
 		if a.record != nil || b.record != nil {
 			return cmp.Or(cmp.Compare(len(b.record), len(a.record)), cmp.Compare(a.seq, b.seq))
 		}
-		return bytes.Compare(a.key[:], b.key[:])
+		return cmp.Or(bytes.Compare(a.putKey(), b.putKey()), cmp.Compare(b.seq, a.seq))
 	})
 	leaves := make([]merkle.Hash, len(rows))
 	for i := range rows {
@@ -144,6 +169,8 @@ func (m *maker) writeSegment() error {
 				return err
 			}
 			e.Op, e.Key, e.Value = tlog.OpSegment, []byte(described.ID()), r.record
+		} else if r.given != nil {
+			e.Record, e.Value = r.given.Record, r.given.Value
 		} else {
 			value = dataset.AppendValue(value[:0], r.number)
 			e.Value = value
