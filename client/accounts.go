@@ -48,14 +48,20 @@ func (c *Client) SetAccountRules(ctx context.Context, rules AccountRules) ([]Uni
 	return out.Totals, err
 }
 
-// AccountRules lists the books whose records the access key may read. The list is not proven, but the rules
-// of each book are the value of its records prefix followed by "+rules", which Get proves.
-func (c *Client) AccountRules(ctx context.Context) ([]AccountRules, error) {
-	var out struct {
-		Books []AccountRules `json:"books"`
-	}
-	err := c.doJSON(ctx, &call{method: http.MethodGet, target: accountsPath}, &out)
-	return out.Books, err
+// A BookList describes the books whose records an access key may read.
+type BookList struct {
+	Rules []AccountRules `json:"books"`
+	// Closed has the records prefixes of those books whose tenant is closed, so that they never change again.
+	Closed []string `json:"closed"`
+	// Dropped has the records prefixes of the last 256 books that were dropped and not declared again.
+	Dropped []string `json:"dropped"`
+}
+
+// Books lists the books. The list is not proven, but the rules of each book are the value of its records
+// prefix followed by "+rules", which Get proves.
+func (c *Client) Books(ctx context.Context) (out BookList, err error) {
+	err = c.doJSON(ctx, &call{method: http.MethodGet, target: accountsPath}, &out)
+	return out, err
 }
 
 // DropAccountRules ends the rules of the book with a records prefix, and leaves its keys as they are. It

@@ -38,7 +38,7 @@
 //   - Manage the indexes of queries: [Client.AddIndex], [Client.AwaitIndex], [Client.Indexes],
 //     [Client.RebuildIndex], [Client.DropIndex].
 //   - Move money: [Client.SubmitTransfer], [Client.SubmitTransfers].
-//   - Make the ledger enforce double entry: [Client.SetAccountRules], [Client.AccountRules],
+//   - Make the ledger enforce double entry: [Client.SetAccountRules], [Client.Books],
 //     [Client.DropAccountRules].
 //   - Change one balance, or list its changes with their amounts: [Client.Add], [Client.Statement].
 //   - Close the client: [Client.Close], [Client.CloseIdleConnections].

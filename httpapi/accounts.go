@@ -22,6 +22,12 @@ type totalJSON struct {
 	OutOfBounds uint64 `json:"out_of_bounds"`
 }
 
+type bookListJSON struct {
+	Books   []*accounts.Book `json:"books"`
+	Closed  []string         `json:"closed,omitempty"` // the records prefixes of those whose tenant is closed
+	Dropped []string         `json:"dropped,omitempty"`
+}
+
 // listBooks serves GET /v1/accounts. A caller sees the books whose entry of rules it may read.
 func (h accountsHandler) listBooks(c *call) error {
 	q, err := c.req.parseQuery()
@@ -32,15 +38,24 @@ func (h accountsHandler) listBooks(c *call) error {
 		return err
 	}
 
-	books := []*accounts.Book{}
-	for _, b := range h.backend.Reads.Books().Books() {
-		if c.auth.checkKey([]byte(b.RulesKey())) == nil {
-			books = append(books, b)
+	table, keys := h.backend.Reads.Books(), c.auth.newestKeys()
+	mayRead := func(records string) bool { return c.auth.checkKey([]byte(records+accounts.RulesSuffix)) == nil }
+	list := bookListJSON{Books: []*accounts.Book{}}
+	for _, b := range table.Books() {
+		if !mayRead(b.Records) {
+			continue
+		}
+		list.Books = append(list.Books, b)
+		if keys.IsClosed([]byte(b.Records)) {
+			list.Closed = append(list.Closed, b.Records)
 		}
 	}
-	return c.resp.encodeJSON(http.StatusOK, struct {
-		Books []*accounts.Book `json:"books"`
-	}{books})
+	for _, records := range table.Dropped() {
+		if mayRead(records) {
+			list.Dropped = append(list.Dropped, records)
+		}
+	}
+	return c.resp.encodeJSON(http.StatusOK, list)
 }
 
 // setBook serves PUT /v1/accounts.

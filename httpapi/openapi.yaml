@@ -385,6 +385,8 @@ paths:
                 required: [books]
                 properties:
                   books: {type: array, items: {$ref: '#/components/schemas/AccountRules'}}
+                  closed: {type: array, items: {type: string}, description: The records prefixes of the books whose tenant is closed.}
+                  dropped: {type: array, items: {type: string}, description: The records prefixes of the last 256 dropped books.}
         default: {$ref: '#/components/responses/Problem'}
     put:
       operationId: setAccountRules

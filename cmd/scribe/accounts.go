@@ -106,11 +106,12 @@ RECORDS+rules with scribe get.`,
   scribe accounts show transfers/ > rules.json`,
 		Args: cobra.MaximumNArgs(1),
 	}, func(ctx context.Context, c *client.Client, args []string) error {
-		books, err := c.AccountRules(ctx)
+		list, err := c.Books(ctx)
 		if err != nil {
 			return err
 		}
 
+		books := list.Rules
 		if len(args) > 0 {
 			books = slices.DeleteFunc(books, func(b client.AccountRules) bool { return b.Records != args[0] })
 		}

@@ -111,10 +111,11 @@ func TestBooksFailAcrossADrop(t *testing.T) {
 	m.cli.mustRun("pay", "t/1", "w/ann/eur", "w/shop/eur", "5")
 	before := m.now()
 	testkit.NoError(t, m.c.DropAccountRules(t.Context(), "t/"))
-	m.check("books", exitUsage, "no book has account rules")
+	m.check("books", exitFailure, "dropped t/+rules")
 	m.check("books --records t/", exitFailure, "dropped t/+rules")
 
 	after := m.now()
+	m.check("books --from-time "+after, exitUsage, "no book has account rules")
 	m.cli.mustRun("add", "w/ann/eur", "1")
 	m.setRules()
 	m.check("books", exitFailure, "dropped t/+rules")

@@ -58,10 +58,10 @@ func (s *Server) LedgerSize() uint64 { return s.size }
 // IsCurrent reports whether the last checkpoint covers all that was committed when it was requested.
 func (s *Server) IsCurrent() bool { return s.isCurrent }
 
-// HasBooks reports whether the server lists a book. After an error, the next step asks again.
+// HasBooks reports whether the server lists a current or a dropped book. After an error, the next step asks again.
 func (s *Server) HasBooks(ctx context.Context) bool {
-	books, _ := s.Client.AccountRules(ctx)
-	return len(books) > 0
+	list, _ := s.Client.Books(ctx)
+	return len(list.Rules)+len(list.Dropped) > 0
 }
 
 // KeyChanges implements audit.Source.

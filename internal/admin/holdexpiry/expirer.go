@@ -65,14 +65,15 @@ func (x *Expirer) Run(ctx context.Context) error {
 	return firstErr
 }
 
+// listBooks returns the records prefixes of the selected books in which a hold can be voided.
 func (x *Expirer) listBooks(ctx context.Context) ([]string, error) {
-	books, err := x.client.AccountRules(ctx)
+	list, err := x.client.Books(ctx)
 	if err != nil {
 		return nil, err
 	}
 
 	var prefixes []string
-	for _, b := range books {
+	for _, b := range list.Rules {
 		if x.opts.Records == "" || x.opts.Records == b.Records {
 			prefixes = append(prefixes, b.Records)
 		}
@@ -80,7 +81,9 @@ func (x *Expirer) listBooks(ctx context.Context) ([]string, error) {
 	if len(prefixes) == 0 {
 		return nil, ErrNoBook
 	}
-	return prefixes, nil
+
+	// A closed tenant rejects every write, so its holds would fail every run.
+	return slices.DeleteFunc(prefixes, func(prefix string) bool { return slices.Contains(list.Closed, prefix) }), nil
 }
 
 func (x *Expirer) runBook(ctx context.Context, prefix string) error {

@@ -19,8 +19,9 @@ import (
 // A testBook is a ledger with one book, and a state file.
 type testBook struct {
 	*testing.T
-	c    *client.Client // verifies
-	file string
+	server *nodetest.Server
+	c      *client.Client // verifies
+	file   string
 }
 
 func startBook(t *testing.T, file string) *testBook {
@@ -32,7 +33,7 @@ func startBook(t *testing.T, file string) *testBook {
 
 	keys, err := server.Client.FetchVerifiers(t.Context())
 	testkit.NoError(t, err)
-	return &testBook{t, server.Connect(client.Options{Verifiers: keys}), file}
+	return &testBook{t, server, server.Connect(client.Options{Verifiers: keys}), file}
 }
 
 func (b *testBook) reserve(key string, timeout time.Duration) {
@@ -98,6 +99,30 @@ func TestStateOfAnotherHistoryIsRebuilt(t *testing.T) {
 			restored.run("rewound t/3", 1+laterHolds)
 		})
 	}
+}
+
+func TestHoldsOfAClosedTenantAreLeftAlone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := startBook(t, filepath.Join(t.TempDir(), "state"))
+		admin, err := b.c.AddKey(t.Context(), client.NewAccessKey{Name: "admin", Role: "admin"})
+		testkit.NoError(t, err)
+		b.c = b.server.Connect(client.Options{Key: admin.GeneratedSecret})
+
+		_, err = b.c.CreateTenant(t.Context(), "acme")
+		testkit.NoError(t, err)
+		_, err = b.c.SetAccountRules(t.Context(),
+			client.AccountRules{Records: "acme/t/", Accounts: []client.AccountLine{{Prefix: "acme/w/", Unit: "EUR"}}})
+		testkit.NoError(t, err)
+		debit := client.TransferAdd{Key: "acme/w/ann", Amount: big.NewInt(-5)}
+		_, err = b.c.Reserve(t.Context(), client.Reservation{Key: "acme/t/1", Debit: debit, Timeout: time.Second})
+		testkit.NoError(t, err)
+		_, err = b.c.CloseTenant(t.Context(), "acme")
+		testkit.NoError(t, err)
+
+		b.reserve("t/1", time.Second)
+		time.Sleep(2 * time.Second)
+		b.run("t/1", 1)
+	})
 }
 
 func TestWrongFileOrBookIsRejected(t *testing.T) {

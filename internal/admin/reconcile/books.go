@@ -16,7 +16,7 @@ import (
 
 // loadBooks returns the books of the surviving ledger.
 func loadBooks(ctx context.Context, c *client.Client) (*accounts.Table, error) {
-	declared, err := c.AccountRules(ctx)
+	declared, err := c.Books(ctx)
 	if client.IsCode(err, client.CodeNoRoute) {
 		return nil, nil // The node's release has no books.
 	}
@@ -25,7 +25,7 @@ func loadBooks(ctx context.Context, c *client.Client) (*accounts.Table, error) {
 	}
 
 	var books *accounts.Table
-	for _, rules := range declared {
+	for _, rules := range declared.Rules {
 		book, err := accounts.Parse(encode(rules))
 		if err != nil {
 			return nil, fmt.Errorf("the rules of %q: %w", rules.Records, err)

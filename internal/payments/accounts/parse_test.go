@@ -137,6 +137,9 @@ func TestTableSurvivesItsManifest(t *testing.T) {
 		if err != nil || got.Revision() != uint64(revision) || !reflect.DeepEqual(got.Find("wallets/ann"), want.Find("wallets/ann")) {
 			t.Errorf("revision %d is decoded as %+v, %v", revision, got, err)
 		}
+		if isRemembered := len(got.Dropped()) == 1; isRemembered != (want == dropped) {
+			t.Errorf("revision %d has the dropped books %q", revision, got.Dropped())
+		}
 	}
 }
 

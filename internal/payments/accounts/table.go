@@ -16,6 +16,8 @@ const (
 	Setting = "accounts"
 	// maxTableBytes is the manifest's limit for a setting.
 	maxTableBytes = 1 << 20
+	// maxDropped is the number of dropped books that a table remembers.
+	maxDropped = 256
 )
 
 // A Table is the books of a ledger. The nil table is that of a ledger that has never had one.
@@ -23,6 +25,7 @@ type Table struct {
 	revision uint64
 	books    []*Book     // by their records prefix
 	prefixes []governing // of all records and accounts, in key order; none covers another
+	dropped  []string    // see Dropped
 }
 
 // A governing is a prefix and its book.
@@ -32,8 +35,8 @@ type governing struct {
 }
 
 // newTable returns a *Violation if two of the books overlap. It keeps and sorts the slice.
-func newTable(revision uint64, books []*Book) (*Table, error) {
-	t := &Table{revision: revision, books: books}
+func newTable(revision uint64, books []*Book, dropped []string) (*Table, error) {
+	t := &Table{revision: revision, books: books, dropped: dropped}
 	slices.SortFunc(t.books, func(a, b *Book) int { return cmp.Compare(a.Records, b.Records) })
 	for _, b := range t.books {
 		for _, prefix := range append(b.Prefixes(), b.Records) {
@@ -67,6 +70,16 @@ func (t *Table) Books() []*Book {
 		return nil
 	}
 	return t.books
+}
+
+// Dropped returns the records prefixes of the last books that were dropped and not declared again, oldest
+// first. Without them, a check of all books would miss the one that has lost its rules. The caller must not
+// modify the slice.
+func (t *Table) Dropped() []string {
+	if t == nil {
+		return nil
+	}
+	return t.dropped
 }
 
 // Book returns the book with exactly that records prefix, or nil.
@@ -104,7 +117,8 @@ func (t *Table) With(b *Book) (*Table, error) {
 		}
 	}
 
-	next, err := newTable(t.Revision()+1, append(t.without(b.Records), b))
+	dropped := slices.DeleteFunc(slices.Clone(t.Dropped()), func(records string) bool { return records == b.Records })
+	next, err := newTable(t.Revision()+1, append(t.without(b.Records), b), dropped)
 	if err != nil {
 		return nil, err
 	}
@@ -116,7 +130,9 @@ func (t *Table) With(b *Book) (*Table, error) {
 
 // Without returns the next revision, which lacks the book with a records prefix.
 func (t *Table) Without(records string) *Table {
-	next, _ := newTable(t.Revision()+1, t.without(records)) // Fewer books cannot overlap.
+	dropped := append(slices.Clone(t.Dropped()), records)
+	dropped = dropped[max(len(dropped)-maxDropped, 0):]
+	next, _ := newTable(t.Revision()+1, t.without(records), dropped) // Fewer books cannot overlap.
 	return next
 }
 
@@ -145,6 +161,7 @@ func (t *Table) After(key string, value []byte) (*Table, error) {
 type storedTable struct {
 	Revision uint64           `json:"revision"`
 	Books    []jsontext.Value `json:"books"`
+	Dropped  []string         `json:"dropped,omitempty"`
 }
 
 // Encode returns the value of Setting, which is empty for the nil table.
@@ -153,7 +170,7 @@ func (t *Table) Encode() string {
 		return ""
 	}
 
-	stored := storedTable{Revision: t.revision}
+	stored := storedTable{Revision: t.revision, Dropped: t.dropped}
 	for _, b := range t.books {
 		stored.Books = append(stored.Books, b.Encode())
 	}
@@ -179,5 +196,5 @@ func DecodeTable(setting string) (*Table, error) {
 			return nil, fmt.Errorf("setting %s: %w", Setting, err)
 		}
 	}
-	return newTable(stored.Revision, books)
+	return newTable(stored.Revision, books, stored.Dropped)
 }

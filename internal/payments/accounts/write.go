@@ -46,7 +46,8 @@ const (
 
 // Violation returns the violation of a write whose op on key has failed the demand.
 func (d Demand) Violation(key string) *Violation {
-	v := Violate(RuleRecordOnce, key, "this key has been written before, and a record is never replaced; choose a new id")
+	v := Violate(RuleRecordOnce, key, "this key has been written before, so its id may have been paid; "+
+		"read the key's history before you pay under another id")
 	if d.Kind == ZeroBalance {
 		v = Violate(RuleTransfersOnly, key, "an account can be deleted only while its balance is 0, and an add has written it")
 	}

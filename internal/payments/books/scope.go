@@ -73,11 +73,12 @@ func findScopes(ctx context.Context, c *client.Client, o Options, first, end uin
 	prefixes := slices.Clone(o.Records)
 	if len(prefixes) == 0 {
 		// The list is only the server's claim, but the rules of each book are proven.
-		listed, err := c.AccountRules(ctx)
+		listed, err := c.Books(ctx)
 		if err != nil && !client.IsCode(err, client.CodeNoRoute) {
 			return nil, fmt.Errorf("list the books: %w", err)
 		}
-		for _, rules := range listed {
+		prefixes = listed.Dropped
+		for _, rules := range listed.Rules {
 			prefixes = append(prefixes, rules.Records)
 		}
 	}

@@ -31,7 +31,7 @@ var unverifiedMethods = map[string]string{
 	"sends no request, or only changes what the client trusts": `AcceptLoss AcceptSignedAnswers AcceptUnsigned AddKeyChain
 		AddVerifierFiles Close CloseIdleConnections KeepAnswers LoadState Pin PinKeyName PinNote RequireSignedTime
 		SaveState SetPin SetPolicy SetStateFile SetVerifiers Verifiers`,
-	"returns the server's claim, as its documentation says": `AccountRules AwaitIndex CheckKeyName ConsistencyProof CountPlaintext
+	"returns the server's claim, as its documentation says": `AwaitIndex Books CheckKeyName ConsistencyProof CountPlaintext
 		DescribeSubject Document FetchBundle FetchKeyChanges FetchProof FetchVerifiers FindErasedPuts FindErasedSubjects
 		FindNamesakes FindWriterPrefixes Health HeldSubjects Indexes Keys ListKeys Members Outcome Ping PlaintextVersions
 		Retentions SearchPlaintext Status Subjects Tenant Tenants TierStatus Uncovered`,
