@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"math/big"
 	"os"
 	"path/filepath"
@@ -123,6 +124,18 @@ func TestBooksFailAcrossADrop(t *testing.T) {
 	m.check("books --from-time "+after, exitOK, "996 0 0 0 996 EUR w/ann/eur")
 }
 
+func TestNewRulesAfterADropDoNotJudgeEarlierTransfers(t *testing.T) {
+	m := newMarketplace(t)
+	m.cli.mustRun("pay", "t/1", "w/ann/eur", "w/shop/eur", "5")
+	testkit.NoError(t, m.c.DropAccountRules(t.Context(), "t/"))
+	m.rules.Accounts = []client.AccountLine{{Prefix: "w/ann/", Unit: "EUR"}}
+	m.setRules()
+
+	rules, err := m.c.Get(t.Context(), "t/+rules", client.GetOptions{})
+	testkit.NoError(t, err)
+	m.check(fmt.Sprint("books --accept ", rules.Seq-1), exitOK, "dropped t/+rules", "995 0 0 0 995 EUR w/ann/eur")
+}
+
 func TestAnAuditorNeedsNoPersonalData(t *testing.T) {
 	m := newMarketplace(t)
 	m.cli.mustRun("index", "add", "by-outcome", "--prefix", "t/", "--field", "outcome")
@@ -183,8 +196,15 @@ func TestStatementAsEvidence(t *testing.T) {
 	m.check("verify --proof "+file, exitOK, "balance 997", "amount -137 balance 860", "verified")
 
 	m.reserve("t/4", 50, time.Hour)
-	m.check("statement w/ann/eur -o "+file+from, exitOK, "wrote")
-	m.check("verify --proof "+file, exitOK, "amount -137 balance 860", "w/ann/eur+held amount +50 balance 50")
+	m.check("statement w/ann/eur -o "+file+from, exitOK, "wrote 4 records")
+	m.check("verify --proof "+file, exitOK, "amount -137 balance 860", "amount -50 balance 810", "w/ann/eur+held amount ? balance 50")
+
+	// A later period goes back to the hold only while that is open.
+	m.cli.mustRun("pay", "t/busy-1", "w/ann/eur", "w/shop/eur", "1")
+	m.check("statement w/ann/eur -o "+file+" --from-time "+m.now(), exitOK, "wrote 3 records")
+	m.cli.mustRun("holds", "void", "t/4")
+	m.cli.mustRun("pay", "t/busy-2", "w/ann/eur", "w/shop/eur", "1")
+	m.check("statement w/ann/eur -o "+file+" --from-time "+m.now(), exitOK, "wrote 1 record")
 
 	m.cli.mustRun("pay", "t/5", "w/ann/eur", "w/ann/eur!/eur", "1")
 	testkit.NoError(t, os.Remove(file))

@@ -39,8 +39,8 @@ until it has verified that no change is missing. If the account has had a hold,
 it shows the available, held and posted amounts, and what each line of a hold does.
 
 With -o FILE.html or FILE.json, it writes evidence that the account's owner can
-check offline, as scribe evidence does. The file starts at the last versions before
-the period, which prove the opening balance and the first amount.
+check offline, as scribe evidence does. The file starts at the last version before
+the period, which proves the opening balance and the first amount.
 
 ` + periodTrustHelp,
 		Example: `  scribe pay transfers/1 accounts/bank accounts/ann 100

@@ -18,6 +18,8 @@ const saveInterval = 10 * time.Second
 // ErrNoBook indicates that there is no book to follow.
 var ErrNoBook = errors.New("found no such book that this access key can read; see scribe accounts show")
 
+var errNoValues = errors.New("this access key cannot read the records' values; use one that can write the book")
+
 // Options configure an Expirer.
 type Options struct {
 	StateFile string
@@ -112,6 +114,9 @@ func (x *Expirer) readRecords(ctx context.Context, prefix string) error {
 	for e, err := range x.client.Entries(ctx, client.EntriesOptions{Prefix: prefix, After: start, Stored: true, OnSkip: skip}) {
 		if err != nil {
 			return fmt.Errorf("read the records under %q: %w", prefix, err)
+		}
+		if e.Op == client.OpPut && !e.HasValue && e.Size > 0 {
+			return errNoValues // The state would otherwise pass over holds for good.
 		}
 		b.apply(e)
 

@@ -36,6 +36,13 @@ func startBook(t *testing.T, file string) *testBook {
 	return &testBook{t, server, server.Connect(client.Options{Verifiers: keys}), file}
 }
 
+// connectAs creates an access key with a role, and returns its client.
+func (b *testBook) connectAs(role string) *client.Client {
+	key, err := b.c.AddKey(b.Context(), client.NewAccessKey{Name: role, Role: role})
+	testkit.NoError(b, err)
+	return b.server.Connect(client.Options{Key: key.GeneratedSecret})
+}
+
 func (b *testBook) reserve(key string, timeout time.Duration) {
 	debit := client.TransferAdd{Key: "w/ann", Amount: big.NewInt(-5)}
 	_, err := b.c.Reserve(b.Context(), client.Reservation{Key: key, Debit: debit, Timeout: timeout, Data: 1, Subject: "ann"})
@@ -104,11 +111,9 @@ func TestStateOfAnotherHistoryIsRebuilt(t *testing.T) {
 func TestHoldsOfAClosedTenantAreLeftAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := startBook(t, filepath.Join(t.TempDir(), "state"))
-		admin, err := b.c.AddKey(t.Context(), client.NewAccessKey{Name: "admin", Role: "admin"})
-		testkit.NoError(t, err)
-		b.c = b.server.Connect(client.Options{Key: admin.GeneratedSecret})
+		b.c = b.connectAs("admin")
 
-		_, err = b.c.CreateTenant(t.Context(), "acme")
+		_, err := b.c.CreateTenant(t.Context(), "acme")
 		testkit.NoError(t, err)
 		_, err = b.c.SetAccountRules(t.Context(),
 			client.AccountRules{Records: "acme/t/", Accounts: []client.AccountLine{{Prefix: "acme/w/", Unit: "EUR"}}})
@@ -121,6 +126,22 @@ func TestHoldsOfAClosedTenantAreLeftAlone(t *testing.T) {
 
 		b.reserve("t/1", time.Second)
 		time.Sleep(2 * time.Second)
+		b.run("t/1", 1)
+	})
+}
+
+func TestKeyWithoutValuesLeavesTheStateAlone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := startBook(t, filepath.Join(t.TempDir(), "state"))
+		b.c = b.connectAs("admin")
+		b.reserve("t/1", time.Second)
+		time.Sleep(2 * time.Second)
+
+		x, err := Open(b.connectAs("auditor"), Options{StateFile: b.file})
+		testkit.NoError(t, err)
+		if err := x.Run(t.Context()); !errors.Is(err, errNoValues) {
+			t.Errorf("an auditor's run gives %v", err)
+		}
 		b.run("t/1", 1)
 	})
 }

@@ -96,7 +96,7 @@ func TestEmptyLedgerIsPublishedWithoutWitnesses(t *testing.T) {
 			o.Signing.Cosign, o.Signing.CosignRequired = w.cosign, needed
 		})
 		c.Until("a checkpoint is published", func() bool {
-			s := c.Leader().Node.Ledger().Signing()
+			s := c.Leader().Ledger().Signing()
 			return s != nil && s.Shown.Note != ""
 		})
 

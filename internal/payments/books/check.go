@@ -145,6 +145,10 @@ func newChecker(c *client.Client, o Options, allowed prefixSet, s *scope, result
 
 // run checks the scope's entries in a period that ends at a time, which may be zero.
 func (k *checker) run(ctx context.Context, to time.Time) error {
+	if k.earlierDrop != nil {
+		k.reportDrop(k.earlierDrop)
+	}
+
 	setOpening := func(e *client.Entry) { k.journal.SetOpening(k.convert(e)) }
 	if err := k.readBalances(ctx, k.firstSeq, setOpening); err != nil {
 		return fmt.Errorf("read the opening balances: %w", err)
@@ -287,6 +291,11 @@ func (k *checker) visitEntries(ctx context.Context, prefixes prefixSet, from, en
 	}
 }
 
+func (k *checker) reportDrop(e *client.Entry) {
+	k.report(Finding{Kind: Dropped, Key: e.Key, Source: sourceOf(e),
+		Problem: "the book was dropped, so no rules held from there on; check the periods before and after it separately"})
+}
+
 // postEntries posts the entries of the period.
 func (k *checker) postEntries(ctx context.Context) error {
 	err := k.visitEntries(ctx, slices.Concat(k.accountPrefixes, k.recordPrefixes), k.firstSeq, k.result.EndSeq, func(e *client.Entry) error {
@@ -301,8 +310,7 @@ func (k *checker) postEntries(ctx context.Context) error {
 			return nil
 		}
 		if entry.ChangesRules() && entry.IsDelete {
-			k.report(Finding{Kind: Dropped, Key: e.Key, Source: sourceOf(e),
-				Problem: "the book was dropped, so no rules held from there on; check the periods before and after it separately"})
+			k.reportDrop(e)
 		}
 		if k.result.HasRules {
 			k.holds.note(entry)

@@ -38,6 +38,8 @@ type scope struct {
 	firstSeq                        uint64
 	// versions has the rules that were in force in the period, newest first. It is empty for named keys.
 	versions []ruleVersion
+	// earlierDrop is an entry of the period that has dropped the book before those rules, or nil.
+	earlierDrop *client.Entry
 }
 
 type ruleVersion struct {
@@ -114,6 +116,12 @@ func readScope(ctx context.Context, c *client.Client, records string, first, end
 		}
 		if e.Principal != accounts.Principal {
 			continue // Any writer can use the key outside a book.
+		}
+
+		// The rules before a drop can have other accounts and units, so one replay cannot cover both.
+		if e.Op != client.OpPut && len(s.versions) > 0 && e.Seq >= first {
+			s.earlierDrop = e
+			break
 		}
 
 		if e.Op == client.OpPut {

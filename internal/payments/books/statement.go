@@ -38,9 +38,10 @@ type Statement struct {
 	End
 
 	account string
-	// openedAt is the time of the oldest version that gives an opening amount. It is zero if the account or
-	// its holds have no version before the period.
+	// openedAt is the time of the oldest version that gives an opening amount. It is zero if the account has
+	// no version before the period.
 	openedAt      time.Time
+	holdsInPeriod bool        // money was held at some point of the period
 	hasLaterLines bool        // the account has a version after the period
 	lines         spool[Line] // newest first, as the client lists them
 }
@@ -133,12 +134,13 @@ func (s *Statement) readOpeningHeld(held *heldVersions, from time.Time) error {
 		return err
 	}
 
+	// The last hold may be years old, so evidence goes back to it only while it is open.
 	s.OpeningHeld = held.amount()
-	if held.current == nil {
-		s.openedAt = time.Time{}
-	} else if held.current.Time.Before(s.openedAt) {
+	opensWithHold := s.OpeningHeld.Sign() != 0
+	if opensWithHold && held.current.Time.Before(s.openedAt) {
 		s.openedAt = held.current.Time
 	}
+	s.holdsInPeriod = opensWithHold || held.current != held.newest
 	return nil
 }
 
@@ -185,6 +187,7 @@ func (s *Statement) findHoldRecord(ctx context.Context, c *client.Client, line *
 // heldVersions walks through the versions of the key that sums an account's holds, newest first.
 type heldVersions struct {
 	next    func() (*client.Entry, error, bool)
+	newest  *client.Entry
 	current *client.Entry // nil before the first version
 }
 
@@ -201,7 +204,7 @@ func readHeldVersions(ctx context.Context, c *client.Client, account string, siz
 		stop()
 		return nil, nil, err
 	}
-	return &heldVersions{next: next, current: current}, stop, nil
+	return &heldVersions{next: next, newest: current, current: current}, stop, nil
 }
 
 func (h *heldVersions) skipWhile(isLater func(*client.Entry) bool) (err error) {
@@ -224,7 +227,7 @@ func (h *heldVersions) amount() *big.Int {
 // range of keys can have others, which IsOwnKey rejects.
 func (s *Statement) Evidence(to time.Time) client.EvidenceOptions {
 	last := s.account
-	if s.HasHolds {
+	if s.holdsInPeriod {
 		last += transfer.HeldSuffix
 	}
 	return client.EvidenceOptions{Start: s.account, End: last + "\x00", History: true, FromTime: s.openedAt, ToTime: to}
