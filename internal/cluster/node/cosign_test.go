@@ -101,7 +101,7 @@ func TestEmptyLedgerIsPublishedWithoutWitnesses(t *testing.T) {
 		})
 
 		c.Tick(150)
-		if size := c.Leader().Node.Ledger().NextSeq(); size > 0 || len(w.calls) > 0 {
+		if size := c.Leader().Ledger().NextSeq(); size > 0 || len(w.calls) > 0 {
 			t.Errorf("the witnesses were asked %d times about %d entries", len(w.calls), size)
 		}
 	}
