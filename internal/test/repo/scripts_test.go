@@ -166,7 +166,7 @@ func TestNightlyRotates(t *testing.T) {
 		slices.Sort(matches)
 		return len(slices.Compact(matches))
 	}
-	for pattern, want := range map[string]int{`Fuzz\d+`: 20, `mutation-\d+`: 20, `make (sim-\w+|metamorphic)`: 7, `FROM=\d+`: 8 * 4} {
+	for pattern, want := range map[string]int{`Fuzz\d+`: 20, `mutation-\d+`: 20, `make (sim-\w+|metamorphic)`: 8, `FROM=\d+`: 8 * 4} {
 		if got := distinct(pattern); got != want {
 			t.Errorf("the nights had %d different matches of %s, want %d", got, pattern, want)
 		}

@@ -27,7 +27,7 @@ func TestUserFilesAreDecoded(t *testing.T) {
 		"internal/admin/doctor/pack.go", "internal/admin/fsck", "internal/admin/inspect",
 		"internal/security/signer/sources.go", "internal/security/trust/hashes.go",
 		"cmd/scribe/read_readers.go", "internal/security/readlog",
-		"cmd/scribe-node/coredump_linux.go", "internal/security/signer/checkpointuse.go",
+		"cmd/scribe-node/coredump_linux.go", "internal/security/signer/checkpointuse.go", "internal/admin/holdexpiry/state.go",
 	}
 	readsFile := regexp.MustCompile(`\b(os\.Open|os\.ReadFile|vfs\.ReadFile)\b`)
 	skipsBlocks := regexp.MustCompile(`\b(pem\.Decode|AppendCertsFromPEM|tls\.(Load)?X509KeyPair)\(`)
