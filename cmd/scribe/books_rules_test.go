@@ -228,6 +228,7 @@ func TestStatementHasFormsForExcel(t *testing.T) {
 
 	m.check("statement w/ann/eur --bom -o "+workbook, exitUsage, "require --csv")
 	m.check("statement w/ann/eur --csv -o "+workbook, exitUsage, "another format")
+	m.check("statement w/ann/eur --csv -o statement.html", exitUsage, "another format")
 	m.check("statement w/ann/eur --csv --json", exitUsage, "either")
 	m.check("statement w/ann/eur --auditor auditor.pub", exitUsage, "requires evidence")
 	m.check("statement w/ann/eur -o statement.pdf", exitUsage, "name the output")

@@ -28,10 +28,11 @@ func (t *tableFlags) addFlags(cmd *cobra.Command, outputUsage string) {
 func (t *tableFlags) resolve(isJSON bool) error {
 	named := datafile.FormatOf(t.output)
 	_, compression := datafile.CutCompression(t.output)
+	isOtherFormat := (named != "" && named != datafile.CSV) || isPageName(t.output)
 	switch {
 	case compression != "":
 		return &usageError{"a report cannot be compressed; name the output .csv, .tsv or .xlsx"}
-	case t.isCSV && named != "" && named != datafile.CSV:
+	case t.isCSV && isOtherFormat:
 		return &usageError{"--csv cannot be combined with an output of another format"}
 	case t.isCSV:
 		t.file.Format = datafile.CSV
