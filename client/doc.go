@@ -38,6 +38,7 @@
 //   - Manage the indexes of queries: [Client.AddIndex], [Client.AwaitIndex], [Client.Indexes],
 //     [Client.RebuildIndex], [Client.DropIndex].
 //   - Move money: [Client.SubmitTransfer], [Client.SubmitTransfers].
+//   - Hold money: [Client.Reserve], [Client.Capture], [Client.Void], [Client.ExpireHold].
 //   - Make the ledger enforce double entry: [Client.SetAccountRules], [Client.Books],
 //     [Client.DropAccountRules].
 //   - Change one balance, or list its changes with their amounts: [Client.Add], [Client.Statement].

@@ -37,6 +37,11 @@ var flagGroups = map[string][]flagGroup{
 		{"Read", "output many seq as-of-seq as-of-time stale max-staleness bucket"},
 		{"Trust", trustGroup.names + " inclusion-only"},
 	},
+	"scribe books": {
+		{"Selection", "records accounts from-time to-time accept bucket"},
+		{"Output", "output csv separator crlf bom"},
+		trustGroup,
+	},
 	"scribe history": {
 		{"Selection", "before from-time to-time op where filter subject-id bucket"},
 		{"Output", "values reverse limit after show-cursor"},

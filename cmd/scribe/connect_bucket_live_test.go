@@ -46,6 +46,7 @@ type archiveReader struct {
 }
 
 var archiveReaders = []archiveReader{
+	{line: "accounts show --bucket $URL --json", isStable: true},
 	{line: "audit --bucket $URL --verifier-key $KEY --state $NEW", needsTiles: true, isCostly: true},
 	{line: "books --bucket $URL --verifier-key $KEY --accounts a/ --records t/"},
 	{line: "checkpoint --bucket $URL"},

@@ -50,6 +50,9 @@ var jsonInputs = []jsonInput{
 		"transfers[0].adds[1].amount", `"1"`, `"2"`, `1`, "a string with a decimal integer"},
 	{"/verified/batch", `{"idempotency_key":"1","ops":[{"op":"add","key":"n","amount":"1",@}]}`,
 		"ops[0].min", `"0"`, `"-5"`, `"NaN"`, "a string with a decimal integer"},
+	{"/verified/reserve", `{"key":"h/1","debit":{"key":"a","amount":"-1"},@}`, "timeout_seconds", `1`, `2`, `"1"`, "an integer"},
+	{"/verified/capture", `{@,"adds":[{"key":"b","amount":"1"}]}`, "key", `"h/1"`, `"h/2"`, `7`, "a string"},
+	{"/verified/void", `{@}`, "key", `"h/3"`, `"h/4"`, `7`, "a string"},
 	{"/verified/get", `{@}`, "keys", `["a"]`, `["b"]`, `"a"`, "an array"},
 	{"/verified/range", `{@}`, "limit", `1`, `2`, `"1"`, "an integer"},
 	{"/verified/history", `{@}`, "key", `"a"`, `"b"`, `["a"]`, "a string"},
@@ -60,6 +63,7 @@ var jsonInputs = []jsonInput{
 // otherJSONReaders are the files that decode JSON without package calljson, and what they read. A command
 // that reads calls which a user has written belongs in jsonInputs instead.
 var otherJSONReaders = map[string]string{
+	"accounts.go":           "rules that package accounts has parsed and encoded again",
 	"connect_login.go":      "the login that scribe login has saved",
 	"evidence_report.go":    "an evidence file",
 	"subject_plaintext.go":  "responses of a node",
@@ -105,7 +109,9 @@ func TestUsersJSONIsDecodedInOneWay(t *testing.T) {
 		defer response.Body.Close()
 		body, err := io.ReadAll(response.Body)
 		testkit.NoError(t, err)
-		if response.StatusCode == http.StatusOK || strings.Contains(string(body), "index_not_found") {
+		// The ledger has no index and no book, which it notices only after the request has been decoded.
+		lacksTarget := regexp.MustCompile(`index_not_found|hold_not_found|book_required`).Match(body)
+		if response.StatusCode == http.StatusOK || lacksTarget {
 			return ""
 		}
 		return string(body)

@@ -174,7 +174,7 @@ func proofMutations() []Mutation {
 		{Bug: 86, Name: "sealed-is-now",
 			What: "a proof that covers only sealed segments is accepted as of its checkpoint",
 			Edits: []Edit{{File: "client/proof_unsealed.go", In: "func (sp *segmentProver) extendToPin(",
-				Old: "x.unsealed, err = sp.records.provenRecords(", New: "_, err = sp.records.provenRecords("}},
+				Old: "x.unsealed = append(x.unsealed, *r)", New: "_ = r"}},
 			Tests: []string{"./httpapi"}, SkipSim: storageOnly},
 		{Bug: 86, Name: "any-as-of", What: "a proof covers fewer entries than requested",
 			Edits: []Edit{{File: "internal/security/verify/latest.go", In: "func (w *wireLatest) check(",
