@@ -7,6 +7,8 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -67,6 +69,10 @@ func startProxy(t *testing.T, node *e2e.Process) *proxy {
 	return p
 }
 
+func reservationOf(id string) string {
+	return `{"key":"shop/holds/` + id + `","debit":{"key":"shop/wallets/ann","amount":"-5"},"timeout_seconds":60,"data":"\"genuine\""}`
+}
+
 func TestAlteringProxyIsCaughtOnEveryRoute(t *testing.T) {
 	reads := map[string]string{
 		"get":     `{"keys":["shop/d/1","shop/d/2"]}`,
@@ -74,14 +80,21 @@ func TestAlteringProxyIsCaughtOnEveryRoute(t *testing.T) {
 		"history": `{"key":"shop/d/2"}`,
 		"query":   `{"index":"by-kind","eq":["a"]}`,
 		"entries": `{"prefix":"shop/d/"}`,
+		// These start by reading their reservation.
+		"capture": `{"key":"shop/holds/1","adds":[{"key":"shop/wallets/bob","amount":"3"}]}`,
+		"void":    `{"key":"shop/holds/2"}`,
 	}
 	writes := map[string]string{
 		"transfer": transfersOf(payment("1", 30)),
 		"batch":    batchOf("2", put("shop/k", "genuine")),
+		"reserve":  reservationOf("3"),
 	}
 	forEachAccessKey(t, func(t *testing.T, name, _ string) {
 		l := startLedger(t)
 		l.MustRun("index", "add", "by-kind", "--prefix", "shop/d/", "--field", "kind")
+		rules := filepath.Join(t.TempDir(), "rules.json")
+		testkit.NoError(t, os.WriteFile(rules, []byte(`{"records":"shop/holds/","accounts":[{"prefix":"shop/wallets/","unit":"EUR"}]}`), 0o600))
+		l.MustRun("accounts", "set", rules)
 		g := l.startGateway(name)
 		for path := range g.document.Paths.Map() {
 			route := strings.TrimPrefix(path, "/verified/")
@@ -90,6 +103,9 @@ func TestAlteringProxyIsCaughtOnEveryRoute(t *testing.T) {
 			}
 		}
 		g.call("batch", batchOf("1", put("shop/d/1", `{"kind":"a"}`), put("shop/d/2", `{"kind":"a","note":"genuine"}`)), 200)
+		g.call("reserve", reservationOf("1"), 200, "outcome=applied")
+		g.call("reserve", reservationOf("2"), 200, "outcome=applied")
+		g.call("reserve", strings.Replace(reservationOf("4"), "holds", "other", 1), 409, "rule=book_required", "key=shop/other/4")
 		for route, body := range reads {
 			g.proxy.editResponse.Store(replacing("genuine", "altered"))
 			g.call(route, body, 502, "code=verification_failed", "outcome_unknown=")
