@@ -47,7 +47,7 @@ def test_guide(scribe_node: Node, tmp_path: Path) -> None:
 
 def test_readme(tmp_path: Path) -> None:
     readme = ROOT / "README.md"
-    [rules] = re.findall(r"accounts set - <<'END'\n(.*?)^END", readme.read_text("utf-8"), re.M | re.S)
+    [rules] = re.findall(r"accounts set - <<'END'\n(.*?)\nEND", readme.read_text("utf-8"), re.S)
     [code] = code_blocks(readme, "python")
     with run_node(rules=json.loads(rules)) as node:
         check_script(sys.executable, code, node, tmp_path)
