@@ -91,7 +91,18 @@ func (m manual) findMistakes(line string) (wrong []string) {
 
 // prepare sets up the state that a command's examples assume.
 func prepare(s *e2e.Sample, command string) {
+	const (
+		writeRules = `echo '{"records":"transfers/","accounts":[{"prefix":"wallets/","unit":"EUR"}]}' > rules.json`
+		openBook   = writeRules + "; scribe put wallets/ann 100; scribe accounts set rules.json"
+	)
 	switch strings.TrimPrefix(command, "scribe ") {
+	case "accounts", "accounts set":
+		s.MustRun(writeRules)
+	case "accounts show", "accounts drop", "holds", "holds reserve":
+		s.MustRun(openBook)
+	case "holds capture", "holds void", "holds expire":
+		s.MustRun(openBook + "; scribe holds reserve transfers/7 wallets/ann 50 --for 1s")
+		s.MustRun("sleep 2") // The hold's deadline and the node's Date header both count whole seconds.
 	case "certs node", "certs client", "certs operator":
 		s.MustRun("scribe certs ca")
 	case "context use", "context remove", "context list":
