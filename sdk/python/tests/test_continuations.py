@@ -260,7 +260,7 @@ def test_the_pages_of_signed_entries_have_one_state(
 
 
 def test_a_watch_starts_after_the_own_writes(node: Node, proxy: Proxy, prefix: str) -> None:
-    with Client(proxy.url, verify=node.verifier_key) as client:
+    with Client(proxy.url, verify=node.verifier_key, prove_writes=False) as client:
         old = Call("GET", "/checkpoint?current=1", {}, b"", node.url).forward()
         client.put(prefix, "1")
         proxy.handle = lambda call: old if call.target.startswith("/checkpoint?") else forward(call)
