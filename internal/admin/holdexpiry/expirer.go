@@ -116,7 +116,7 @@ func (x *Expirer) readRecords(ctx context.Context, prefix string) error {
 			return fmt.Errorf("read the records under %q: %w", prefix, err)
 		}
 		if e.Op == client.OpPut && !e.HasValue && e.Size > 0 {
-			return errNoValues // The state would otherwise pass over holds for good.
+			return errNoValues // The state would otherwise skip these holds permanently.
 		}
 		b.apply(e)
 

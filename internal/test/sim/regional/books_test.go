@@ -178,7 +178,7 @@ func (l *bookLoad) awaitClients() {
 	l.awaitConvergence()
 }
 
-// startClient runs calls in a goroutine. Each request goes to a random one of the machines. Each call dials anew,
+// startClient runs calls in a goroutine. Each request goes to a random one of the machines. Each call has a new client,
 // because a client never returns from a void failover's higher generation.
 func (l *bookLoad) startClient(number int, machines func() []*process, calls func(dial func() *client.Client)) {
 	via := newCaller(l.world, 2+number) // after the slots of the shell and the watcher
