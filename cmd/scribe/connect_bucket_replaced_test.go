@@ -15,6 +15,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/storage/keybackup"
 	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
+	"github.com/scribe-ledger/scribe/tier/archive"
 	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/vfs"
 )
@@ -107,6 +108,17 @@ func TestArchiveReadersBesideATakeOver(t *testing.T) {
 	cli := &testCLI{t: t, env: map[string]string{endpointEnv: restored.URL}, fs: vfs.NewOS(), warns: true}
 	restoredKey := strings.TrimSpace(cli.mustRun("checkpoint", "--verifier-key"))
 	l.Stop()
+
+	// scribe store take discards a history in another way, through the node.
+	rewound := &recordingStore{Store: cloneStore(t, before), t: t}
+	testkit.NoError(t, archive.Rewind(t.Context(), rewound, archive.History{Tree: restored.Node.Ledger()}))
+	for i, paused := range append(rewound.states, rewound) {
+		r, err := fsck.CheckBucket(t.Context(), fsck.BucketOptions{Store: paused})
+		isExcused := paused != rewound && errors.Is(err, archive.ErrReplaced)
+		if !isExcused && (err != nil || !r.Clean) {
+			t.Errorf("fsck after change %d of a rewind: %+v, %v", i, r, err)
+		}
+	}
 	restored.Stop()
 
 	for _, r := range archiveReaders {
@@ -154,7 +166,7 @@ func TestArchiveReadersBesideATakeOver(t *testing.T) {
 		}
 	}
 	r, err := fsck.CheckBucket(t.Context(), fsck.BucketOptions{Store: agedStore{during[0]}})
-	if err != nil || r.Damaged == 0 {
+	if err != nil || r.Damaged == 0 || !strings.Contains(fmt.Sprint(r.Findings), "a take-over was interrupted") {
 		t.Errorf("an abandoned take-over: %+v, %v", r, err)
 	}
 }

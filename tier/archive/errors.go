@@ -15,6 +15,8 @@ var (
 	ErrNothingPublished = errors.New("archive: nothing is published")
 	// ErrBehind means that the published state is newer than the one being published.
 	ErrBehind = errors.New("archive: the published state is newer")
+	// ErrOvertaken means that the archive no longer has the version in Publication.IfVersion.
+	ErrOvertaken = errors.New("archive: another publication came first")
 	// ErrFormat means that the archive was written by a newer version in an unsupported format.
 	ErrFormat = errors.New("archive: unknown format")
 )

@@ -32,6 +32,8 @@ type Publication struct {
 	Tree       HashReader
 	Retry      objstore.Retry // per request; the zero value makes 3 attempts
 	Parallel   int            // concurrent tile uploads; default 4; 1 starts no goroutines
+	// IfVersion, if set, is the only version of "latest" to replace. It is 0 for an archive without one.
+	IfVersion *uint64
 }
 
 // maxPointerAttempts limits how often Publish restarts after losing a race with another publisher.
@@ -44,7 +46,7 @@ const maxPointerAttempts = 4
 // It returns an *OwnerError if another cluster owns the archive, and a *ForeignError if the archive
 // belongs to another ledger. It returns ErrBehind if the published state is newer or the local tree
 // is shorter, and a *ConflictError if the published tree is not a prefix of the local tree. A
-// corrupt object results in a *vfs.CorruptError. Other errors come from the store or the tree.
+// corrupt object results in a *vfs.CorruptError. Other errors are ErrOvertaken, or come from the store or the tree.
 func Publish(ctx context.Context, s objstore.Store, p Publication) error {
 	w, err := newPublisher(s, p)
 	if err != nil {
@@ -133,6 +135,9 @@ func (w *publisher) tryPublish(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := w.checkVersion(&now); err != nil {
+		return err
+	}
 	if now.Version > 0 {
 		if err := w.checkExtends(ctx, &now); err != nil {
 			return err
@@ -150,6 +155,14 @@ func (w *publisher) tryPublish(ctx context.Context) error {
 		}
 	}
 	return w.updateCheckpoint(ctx)
+}
+
+// checkVersion enforces Publication.IfVersion. An attempt whose response was lost may have published.
+func (w *publisher) checkVersion(now *Latest) error {
+	if w.p.IfVersion == nil || *w.p.IfVersion == now.Version || now.Manifest == w.latest.Manifest {
+		return nil
+	}
+	return ErrOvertaken
 }
 
 // isMissing reports whether an object is known to be missing from the store.

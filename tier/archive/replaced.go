@@ -16,8 +16,8 @@ import (
 // exists can be wrong. A reader asks instead whether its publication is still part of the archive. It
 // does not continue from the new history, which would give another result.
 
-// rewindName is the object that exists while a take-over discards a backup's history. Until the
-// take-over ends, the backup has objects of both histories, which looks like corruption.
+// rewindName is the object that exists while a take-over discards a history. Until the
+// take-over ends, the archive has objects of both histories, which looks like corruption.
 const rewindName = objstore.ScratchPrefix + "rewind"
 
 // ErrReplaced means that a take-over has discarded the publication being read, or is discarding
@@ -33,11 +33,20 @@ func (replacedSourceError) Error() string {
 	return objstore.ErrSwept.Error() + ", which replaces its history in a take-over; once that has finished, try again with a new target"
 }
 
-// BeginRewind tells readers that publications are about to be discarded. Without EndRewind, that
-// lapses after maxPointerDelay.
-func BeginRewind(ctx context.Context, s objstore.Store) error {
-	_, err := s.Replace(ctx, rewindName, objstore.BytesBody(nil), "", objstore.PutOptions{})
+// maxRunBytes limits the name of a run in the object rewindName.
+const maxRunBytes = 256
+
+// BeginRewind tells readers that the named run is about to discard publications. Without EndRewind,
+// that lapses after maxPointerDelay.
+func BeginRewind(ctx context.Context, s objstore.Store, run string) error {
+	_, err := s.Replace(ctx, rewindName, objstore.BytesBody([]byte(run)), "", objstore.PutOptions{})
 	return err
+}
+
+// ReadRewind returns the run that has called BeginRewind last, or objstore.ErrNotFound after EndRewind.
+func ReadRewind(ctx context.Context, s objstore.Store) (run string, _ error) {
+	content, _, err := objstore.ReadAll(ctx, s, rewindName, maxRunBytes)
+	return string(content), err
 }
 
 // EndRewind reverts BeginRewind, also that of an interrupted process, once the new history is published.

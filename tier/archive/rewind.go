@@ -64,6 +64,21 @@ func (h *History) checkContinues(ctx context.Context, s objstore.Store, p *Lates
 // is none. It then deletes the manifests, checkpoints and tiles that contradict h, but no segment.
 // Only an operator's command may call it. It can be repeated after any error.
 func Rewind(ctx context.Context, s objstore.Store, h History) error {
+	if err := BeginRewind(ctx, s, h.Cluster); err != nil {
+		return err
+	}
+	if err := h.rewind(ctx, s); err != nil {
+		return err
+	}
+
+	// Under retention, the mark stays until it lapses.
+	if err := EndRewind(ctx, s); !errors.Is(err, objstore.ErrLocked) {
+		return err
+	}
+	return nil
+}
+
+func (h *History) rewind(ctx context.Context, s objstore.Store) error {
 	now, etag, err := readLatest(ctx, s)
 	switch {
 	case errors.Is(err, ErrNothingPublished):

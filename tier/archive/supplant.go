@@ -27,13 +27,19 @@ func Supplant(ctx context.Context, s objstore.Store, p Publication, shared uint6
 		return err
 	}
 
+	if err := w.checkVersion(&now); err != nil {
+		return err
+	}
+
 	if err := w.putBeside(ctx, &now, shared); err != nil {
 		return err
 	}
-	if now.Manifest != w.latest.Manifest {
-		if err := w.updateLatest(ctx, &now, etag); err != nil {
-			return err
-		}
+	// The version advances even if the manifest stays, which tells other publishers that objects may be gone.
+	err = w.updateLatest(ctx, &now, etag)
+	if errors.Is(err, errPointerChanged) {
+		return ErrOvertaken
+	} else if err != nil {
+		return err
 	}
 
 	// Nothing references the old history any more, so its names can be reused.

@@ -26,6 +26,7 @@
 //   - Take adds objects before it publishes, and deletes objects afterwards. The previous backup
 //     therefore remains whole if Take is interrupted. After a take-over has published, the new backup
 //     restores, and the next call replaces the other history's remaining tiles.
+//   - Calls of Take may overlap; overlap.go has the rules.
 //   - Restore only reads the backup, and the resulting directory does not depend on it.
 //
 // All goroutines exit before the call that started them returns.

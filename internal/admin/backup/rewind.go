@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"crypto/rand"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -11,20 +12,62 @@ import (
 	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
-// checkRewind returns an error if a take-over has to discard a publication that the store cannot delete.
-func (t *backupRun) checkRewind(ctx context.Context, p archive.Publication) error {
-	if !t.TakeOver || t.before == nil {
+var errCannotDelete = errors.New("cannot be discarded")
+
+// planRewind decides whether a take-over discards anything. It returns an error if the store cannot
+// delete what the take-over must discard.
+func (t *backupRun) planRewind(ctx context.Context, p archive.Publication) error {
+	if !t.TakeOver {
 		return nil
 	}
-	err := t.retry.Do(ctx, func(ctx context.Context) error { return archive.CheckContinues(ctx, t.store, historyOf(p)) })
-	if !errors.As(err, new(*archive.ConflictError)) {
-		return err
+	if t.before != nil {
+		err := t.retry.Do(ctx, func(ctx context.Context) error { return archive.CheckContinues(ctx, t.store, historyOf(p)) })
+		if errors.As(err, new(*archive.ConflictError)) {
+			t.mustRewind = true
+		} else if err != nil {
+			return err
+		}
+	}
+	if !t.mustRewind && !t.hasLeftovers(p) {
+		return nil
+	}
+
+	err := t.checkDeletion(ctx)
+	if !t.mustRewind && errors.Is(err, errCannotDelete) {
+		return nil // Leftovers may stay unless they conflict, which publishing shows.
 	}
 	t.mustRewind = true
+	return err
+}
+
+// hasLeftovers reports whether the store has an unpublished segment that p lacks. An interrupted backup of
+// another history leaves its tiles only after such a segment.
+func (t *backupRun) hasLeftovers(p archive.Publication) bool {
+	isKnown := make(map[string]bool)
+	for _, g := range p.State.Segments {
+		isKnown[objectName(&g)] = true
+	}
+	if t.before != nil {
+		for _, g := range t.before.State.Segments {
+			isKnown[g.Object.Name] = true
+		}
+	}
+
+	for name := range t.objects {
+		if !isKnown[name] {
+			return true
+		}
+	}
+	return false
+}
+
+// checkDeletion returns an error that wraps errCannotDelete if the store keeps its objects.
+func (t *backupRun) checkDeletion(ctx context.Context) error {
 	if hasObjectLock(ctx, t.store) {
 		return cannotRewindError(t.store, errors.New("it has Object Lock"))
 	}
-	err = t.retry.Do(ctx, func(ctx context.Context) error {
+
+	err := t.retry.Do(ctx, func(ctx context.Context) error {
 		const probe = objstore.ScratchPrefix + "take-over" // a store that cannot delete keeps only one
 		if _, err := t.store.Put(ctx, probe, objstore.BytesBody(nil), objstore.PutOptions{}); err != nil && !errors.Is(err, objstore.ErrExists) {
 			return err
@@ -40,17 +83,23 @@ func (t *backupRun) checkRewind(ctx context.Context, p archive.Publication) erro
 // hasTwoHistories reports whether the backup has objects of a history that this run must discard.
 func (t *backupRun) hasTwoHistories() bool { return t.mustRewind || t.hasUnfinishedRewind }
 
-// markRewind tells readers that the backup has objects of two histories.
+// markRewind tells readers that the backup has objects of two histories. The first call stops any other
+// run that is discarding one.
 func (t *backupRun) markRewind(ctx context.Context) error {
 	if !t.hasTwoHistories() {
 		return nil
 	}
-	return t.retry.Do(ctx, func(ctx context.Context) error { return archive.BeginRewind(ctx, t.store) })
+
+	var store objstore.Store = t.rewinding
+	if t.rewinding == nil {
+		store, t.rewinding = t.store, &rewindingStore{Store: t.store, run: rand.Text()}
+	}
+	return t.retry.Do(ctx, func(ctx context.Context) error { return archive.BeginRewind(ctx, store, t.rewinding.run) })
 }
 
 func cannotRewindError(store objstore.Store, cause error) error {
-	return fmt.Errorf("%s has another history, which cannot be discarded: %w; back up to a new location, with a new place for any subject keys",
-		store.Name(), cause)
+	return fmt.Errorf("%s has another history, which %w: %w; back up to a new location, with a new place for any subject keys",
+		store.Name(), errCannotDelete, cause)
 }
 
 func historyOf(p archive.Publication) archive.History {
@@ -100,15 +149,15 @@ func (t *backupRun) replaceHistory(ctx context.Context, p archive.Publication) e
 		if err := t.checkMayReplace(ctx, p); err != nil {
 			return err
 		}
-		if err := archive.Supplant(ctx, t.store, p, shared); errors.Is(err, objstore.ErrLocked) {
+		if err := archive.Supplant(ctx, t.rewinding, p, shared); errors.Is(err, objstore.ErrLocked) {
 			return cannotRewindError(t.store, err)
 		} else if err != nil {
 			return err
 		}
-		if err := deleteOthers(ctx, t.store, p, shared); err != nil {
+		if err := deleteOthers(ctx, t.rewinding, p, shared); err != nil {
 			return err
 		}
-		return archive.EndRewind(ctx, t.store)
+		return archive.EndRewind(ctx, t.rewinding)
 	})
 }
 
@@ -122,20 +171,6 @@ func (t *backupRun) checkMayReplace(ctx context.Context, p archive.Publication) 
 		return retryError{&HistoryError{err}}
 	}
 	return err
-}
-
-// rewind discards what interrupted backups of another history have left after the publication.
-func rewind(ctx context.Context, store objstore.Store, p archive.Publication) error {
-	if err := archive.Rewind(ctx, store, historyOf(p)); errors.Is(err, objstore.ErrLocked) { // left by an interrupted backup
-		return cannotRewindError(store, err)
-	} else if err != nil {
-		return err
-	}
-	now, err := archive.ReadLatest(ctx, store)
-	if err != nil && !errors.Is(err, archive.ErrNothingPublished) {
-		return err
-	}
-	return deleteOthers(ctx, store, p, now.TreeSize)
 }
 
 // deleteOthers deletes the manifests and segments beyond the size shared, except those of p. fsck would

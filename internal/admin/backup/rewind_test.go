@@ -92,10 +92,6 @@ func TestInterruptedTakeOverLeavesABackup(t *testing.T) {
 			take := func(store objstore.Store, c *client.Client, isTakeOver bool) (*backup.Result, error) {
 				return backup.Take(t.Context(), store, backup.Options{Client: c, TakeOver: isTakeOver})
 			}
-			restore := func(store objstore.Store, fs vfs.FS) (*backup.Restored, error) {
-				return backup.Restore(t.Context(), store, backup.RestoreOptions{FS: fs, Dir: "data", NodeID: 1,
-					RaftAddr: "127.0.0.1:1", WALFileBytes: 1 << 20})
-			}
 			// grow writes entries until a backup has the given size.
 			grow := func(s *nodetest.Server, size uint64) {
 				put := func(count uint64) {
@@ -127,7 +123,7 @@ func TestInterruptedTakeOverLeavesABackup(t *testing.T) {
 			_, err := take(first, original.Client, false)
 			testkit.NoError(t, err)
 			fs := vfs.NewMem()
-			_, err = restore(first, fs)
+			_, err = restoreInto(t, first, fs)
 			testkit.NoError(t, err)
 			restored := nodetest.Start(t, nodetest.ServerOptions{FS: fs})
 
@@ -153,7 +149,7 @@ func TestInterruptedTakeOverLeavesABackup(t *testing.T) {
 					t.Fatalf("after %d changes: %v", changes, err)
 				}
 
-				r, err := restore(store, vfs.NewMem())
+				r, err := restoreInto(t, store, vfs.NewMem())
 				if err != nil {
 					t.Fatalf("restore after %d changes: %v", changes, err)
 				}
@@ -187,7 +183,7 @@ func TestOvertakenCopyAsksForANewTarget(t *testing.T) {
 	store := objstore.NewMem(objstore.MemOptions{Now: time.Now})
 	_, err = backup.Take(t.Context(), store, backup.Options{Client: s.Client})
 	testkit.NoError(t, err)
-	testkit.NoError(t, archive.BeginRewind(t.Context(), store))
+	testkit.NoError(t, archive.BeginRewind(t.Context(), store, "run"))
 
 	_, err = archive.Copy(t.Context(), store, objstore.NewMem(objstore.MemOptions{}), archive.CopyOptions{Scratch: backup.NewScratch})
 	if !errors.Is(err, archive.ErrReplaced) || !strings.Contains(err.Error(), "new target") {

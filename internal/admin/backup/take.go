@@ -64,7 +64,7 @@ type Result struct {
 	KeptUntil time.Time
 }
 
-// backupRun is the state of one call to Take.
+// backupRun is the state of one attempt of Take, which begins with reading the store.
 type backupRun struct {
 	Options
 	store objstore.Store
@@ -73,11 +73,13 @@ type backupRun struct {
 	before *archive.Published
 	// broken points to the previous publication if that is corrupt, and is otherwise zero.
 	broken archive.Latest
+	// rewinding is store, once this run has begun to discard a history.
+	rewinding *rewindingStore
 	// objects holds the segments in the store, by name. A zero Object has not been verified yet.
 	objects   map[string]manifest.Object
 	parts     map[string]bool // true for the window parts in the store, by name
 	lostTiles []merkle.Tile   // of before
-	// mustRewind indicates that a take-over has to discard the previous publication.
+	// mustRewind indicates that a take-over has to discard a publication, or what another history has left.
 	mustRewind bool
 	// hasUnfinishedRewind indicates that an earlier take-over has left objects of two histories.
 	hasUnfinishedRewind bool
@@ -90,13 +92,24 @@ type backupRun struct {
 // archive.Read, archive.Publish or the node. If it has published the entries, but the subject keys are
 // not up to date or the checkpoint is unsigned, it returns both a Result and an error.
 func Take(ctx context.Context, store objstore.Store, opts Options) (*Result, error) {
-	t := &backupRun{Options: opts, store: store, keys: keyBackup{KeyOptions: opts.Keys, backup: store}}
-	if t.Scratch == nil {
-		t.Scratch = NewScratch
+	if opts.Scratch == nil {
+		opts.Scratch = NewScratch
 	}
-	if t.Warn == nil {
-		t.Warn = func(string) {}
+	if opts.Warn == nil {
+		opts.Warn = func(string) {}
 	}
+
+	for range maxRuns {
+		t := &backupRun{Options: opts, store: store, keys: keyBackup{KeyOptions: opts.Keys, backup: store}}
+		result, err := t.run(ctx)
+		if !errors.Is(err, archive.ErrOvertaken) {
+			return result, err
+		}
+	}
+	return nil, fmt.Errorf("other backups of %s have finished first %d times; run fewer at the same time", store.Name(), maxRuns)
+}
+
+func (t *backupRun) run(ctx context.Context) (*Result, error) {
 	if err := t.retry.Do(ctx, t.scanStore); err != nil {
 		return nil, err
 	}
@@ -189,6 +202,14 @@ func (t *backupRun) publishedSize() uint64 {
 	return t.before.State.TreeSize
 }
 
+// publishedVersion returns the version of the publication that this run replaces, or 0.
+func (t *backupRun) publishedVersion() uint64 {
+	if t.before == nil {
+		return t.broken.Version
+	}
+	return t.before.Version
+}
+
 // knownLeaves returns the number of entries up to which the backup has all leaf hashes. A snapshot has the
 // later ones, and all higher hashes.
 func (t *backupRun) knownLeaves() uint64 {
@@ -229,7 +250,7 @@ func (t *backupRun) takeSnapshot(ctx context.Context) error {
 	if hasSubjects && !hasKeys && t.keys.isMoving() {
 		return t.keys.failure
 	}
-	if err := t.checkRewind(ctx, p); err != nil {
+	if err := t.planRewind(ctx, p); err != nil {
 		return err
 	}
 	if t.TakeOver {
@@ -272,6 +293,7 @@ func (t *backupRun) takeSnapshot(ctx context.Context) error {
 		return err
 	}
 	assignObjects(p.State, t.objects)
+	p.IfVersion = new(t.publishedVersion())
 	if err := t.deleteBroken(ctx, &p); err != nil {
 		return err
 	}
@@ -293,20 +315,18 @@ func (t *backupRun) extendHistory(ctx context.Context, p archive.Publication) er
 	if err := archive.ReplaceTiles(ctx, t.store, p, t.lostTiles); err != nil {
 		return err
 	}
-	if t.TakeOver {
-		if err := t.retry.Do(ctx, func(ctx context.Context) error { return rewind(ctx, t.store, p) }); err != nil {
-			return err
-		}
-	}
 
 	err := archive.Publish(ctx, t.store, p)
 	switch {
 	case errors.Is(err, archive.ErrBehind): // for example, a member that has not compacted yet
 		return retryError{&HistoryError{err}}
-	case errors.As(err, new(*archive.ConflictError)): // with what an interrupted backup has left
-		return &HistoryError{err}
+	case !errors.As(err, new(*archive.ConflictError)):
+		return err
+	case t.TakeOver: // with what an interrupted backup has left
+		t.mustRewind = true
+		return retryError{err}
 	}
-	return err
+	return &HistoryError{err}
 }
 
 // request describes the existing backup.

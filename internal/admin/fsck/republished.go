@@ -40,6 +40,12 @@ func (b *bucketChecker) checkReplaced() error {
 			return archive.ErrReplaced
 		}
 	}
+
+	// The findings of an abandoned take-over stand, but their own remedies would not help.
+	if isAbandoned, _ := archive.HasUnfinishedRewind(b.ctx, b.store); isAbandoned {
+		b.addNotice(KindNote, objstore.LatestName, "repeat the scribe backup or scribe store take before you act on the other findings",
+			"a take-over was interrupted, so the store has objects of two histories")
+	}
 	return nil
 }
 
