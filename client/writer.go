@@ -79,8 +79,9 @@ type Writer struct {
 // order, during Write and Flush. Those methods return the callback's first error. If the callback
 // is nil, they return the first rejection, and each unknown outcome with its operation's key.
 //
-// A Write from log or log/slog starts the callback on another goroutine, so that the callback can log,
-// and the next Flush returns its error. Behind another logger, the callback must not wait for that logger.
+// A Write from a known logging library starts the callback on another goroutine, so that the callback can
+// log, and the next Flush returns its error. Those are log, log/slog, zap, logrus, zerolog, hclog, klog and
+// Go kit's log. Behind another logger, the callback must not wait for that logger.
 func (c *Client) NewWriter(each func(Written) error) *Writer {
 	return &Writer{c: c, each: each, reporting: make(writerLock, 1), busy: make(writerLock, 1), buffer: newWriteBuffer(c)}
 }
@@ -90,7 +91,7 @@ func (c *Client) NewWriter(each func(Written) error) *Writer {
 // ledger is closed.
 //
 // Write leaves all sending to the background, and waits only if the Writer is full. It then fails if the
-// last flush has failed or, when called from log or log/slog, if nothing is sent for 5 s.
+// last flush has failed or, when called from a known logging library, if nothing is sent for 5 s.
 func (w *Writer) Write(ctx context.Context, op BatchOp) error {
 	if len(op.Value) > MaxWriterValueBytes { // It would fail every stream and block all later operations.
 		return fmt.Errorf("client: a Writer accepts values of up to %d MiB, but the value of %q has %d bytes", MaxWriterValueBytes>>20, op.Key, len(op.Value))

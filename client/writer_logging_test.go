@@ -276,3 +276,17 @@ func TestWriteLeavesUnprovenOperationsToFlush(t *testing.T) {
 		}
 	}
 }
+
+func TestLoggingLibrariesAreRecognized(t *testing.T) {
+	for name, want := range map[string]bool{
+		"log/slog.(*commonHandler).handle":                   true,
+		"go.uber.org/zap/zapcore.(*lockedWriteSyncer).Write": true,
+		"github.com/sirupsen/logrus.(*Entry).write":          true,
+		"example.com/shop/log.Load":                          false,
+		"logistics.Load":                                     false,
+	} {
+		if got := isLoggerFunction(name); got != want {
+			t.Errorf("%s: got %t", name, got)
+		}
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"reflect"
 	"runtime"
+	"slices"
 	"strings"
 	"time"
 )
@@ -16,7 +17,7 @@ const (
 
 // These limit the waits for a full queue, because the flush may be waiting for the caller's logger.
 const (
-	// maxLoggerWait is how long log and log/slog wait before their records are rejected.
+	// maxLoggerWait is how long a logging library waits before its records are rejected.
 	maxLoggerWait = 5 * time.Second
 	// reserveInterval is how long any other caller waits before each operation that uses the reserve.
 	reserveInterval = 100 * time.Millisecond
@@ -29,7 +30,7 @@ type writeQueue struct {
 	bytes int
 
 	progress  chan struct{} // closed when operations leave; nil unless a caller waits for that
-	isStalled bool          // log or log/slog has waited for progress in vain
+	isStalled bool          // a logging library has waited for progress in vain
 }
 
 func (q *writeQueue) isFull() bool {
@@ -82,7 +83,7 @@ func (q *writeQueue) moveTo(b *writeBuffer) error {
 
 // A writerCaller describes the functions that have called a Writer.
 type writerCaller struct {
-	// isLogger indicates log or log/slog, which holds a mutex that the callback may need.
+	// isLogger indicates a known logging library, which holds a mutex that the callback may need.
 	isLogger bool
 	// isRequest indicates a function that takes part in a Writer's request, such as a transport.
 	isRequest bool
@@ -96,6 +97,16 @@ var (
 	reporterName = reflect.TypeFor[Writer]().PkgPath() + ".(*Writer).report"
 )
 
+// loggerPrefixes begin the function names of the logging libraries that write under a mutex.
+var loggerPrefixes = []string{
+	"log.", "log/slog.", "go.uber.org/zap", "github.com/sirupsen/logrus", "github.com/rs/zerolog",
+	"github.com/hashicorp/go-hclog", "github.com/go-kit/log", "k8s.io/klog",
+}
+
+func isLoggerFunction(name string) bool {
+	return slices.ContainsFunc(loggerPrefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
+}
+
 // inspectCaller examines the stack, because neither an io.Writer nor Options.Credentials passes
 // on a context.
 func inspectCaller() (caller writerCaller) {
@@ -105,7 +116,7 @@ func inspectCaller() (caller writerCaller) {
 		var frame runtime.Frame
 		frame, hasMore = frames.Next()
 		switch name := frame.Function; {
-		case strings.HasPrefix(name, "log/slog."), strings.HasPrefix(name, "log."):
+		case isLoggerFunction(name):
 			caller.isLogger = true
 		case name == senderName:
 			caller.isRequest = true
