@@ -74,14 +74,9 @@ def is_unmarked(record: logging.LogRecord) -> bool:
 
 
 def list_calling_handlers() -> list[logging.Handler]:
-    """Return the logging handlers that are among the callers, which then drop marked records."""
+    """Return the logging handlers that are among the callers."""
     handle = logging.Handler.handle.__code__
-    handlers: list[logging.Handler] = [
-        frame.f_locals["self"] for frame in _walk_stack() if frame.f_code is handle
-    ]
-    for handler in handlers:
-        handler.addFilter(is_unmarked)  # no effect if the handler has the filter
-    return handlers
+    return [frame.f_locals["self"] for frame in _walk_stack() if frame.f_code is handle]
 
 
 def is_in_signal_handler() -> bool:

@@ -29,6 +29,7 @@ from ._io import run_blocking, start_thread
 from ._log import (
     deferring_warnings,
     is_in_signal_handler,
+    is_unmarked,
     list_calling_handlers,
     print_warning,
     warn,
@@ -258,6 +259,9 @@ class AsyncWriter:
         """Keep the records of requests from the calling handlers. Report whether any was new."""
         handlers = list_calling_handlers()
         self._is_for_logging = self._is_for_logging or bool(handlers)
+
+        for handler in handlers:
+            handler.addFilter(is_unmarked)  # no effect if the handler has the filter
 
         new = [handler for handler in handlers if is_independent_record not in handler.filters]
         for handler in new:
