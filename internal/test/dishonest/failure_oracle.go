@@ -141,7 +141,8 @@ func (tr *failureTrial) judgeBuffered(key string, r Result) error {
 func (tr *failureTrial) judgeRepeat(c Call, failure Failure) error {
 	key := c.Writes[0].Key
 	f := tr.plan.fates[key]
-	needsKey := failure.IsUnknown || (f.hasFailed && !hiddenRetry.excuses(tr.transport.retries()))
+	mayBeApplied := f.hasFailed && !f.wasCancelled && !hiddenRetry.excuses(tr.transport.retries())
+	needsKey := failure.IsUnknown || mayBeApplied
 	switch {
 	case needsKey && failure.IdempotencyKey == "":
 		return fmt.Errorf("the error for %s has no idempotency key: %s", key, failure.Message)

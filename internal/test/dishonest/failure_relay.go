@@ -73,6 +73,7 @@ type fate struct {
 	wasReceived, wasForwarded bool
 	hasFailed                 bool // a request has got a 5xx, or has lost its connection
 	predatesSuspension        bool // it was forwarded before the suspension
+	wasCancelled              bool // a node's final rejection has cancelled all attempts
 
 	// These follow a request that was forwarded.
 	gotProxyRejection bool // from a proxy that has forwarded the same request
@@ -228,9 +229,12 @@ func (p *failurePlan) record(f fault, in *request, x exchange, err error) {
 	}
 	isRedirect := slices.Contains([]int{301, 302, 307, 308}, x.status)
 	isRejection := isRedirect || (x.status/100 == 4 && !slices.Contains([]int{408, 429, 499}, x.status))
+	isFromNode := f == noFault || f == retrying
+	isFinal := isFromNode && bytes.Contains(x.body, []byte(`"final":true`))
 	for _, w := range p.fatesOf(in) {
 		w.wasReceived = true
 		w.hasFailed = w.hasFailed || err != nil || x.status >= 500
+		w.wasCancelled = w.wasCancelled || isFinal
 		w.gotProxyRejection = w.gotProxyRejection || (f == failingAfter && isRejection)
 		w.gotHiddenRetry = w.gotHiddenRetry || f == retryingLeaderless
 		w.gotErrorResponse = w.gotErrorResponse || (w.wasForwarded && (x.status >= 400 || isRedirect))

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
@@ -55,10 +56,13 @@ func (tr *trial) judgeFailure(f Failure) error {
 	hasBadCursor := tr.continued != nil && (tr.continued.isInvalid || tr.continued.mayBeLost)
 	// The subject may have no values, or no erasure.
 	mayLackSubject := slices.Contains([]Op{Erase, ErasureReceipt, SubjectRecords}, tr.call.Op)
+	isErasedCondition := strings.Contains(f.Message, string(client.CodeValueErased)) && slices.ContainsFunc(tr.call.Writes, func(w Write) bool {
+		return w.IfSeq != nil && tr.ledger.entries[*w.IfSeq].Erased
+	})
 	switch {
 	case f.Error == Violation && tr.behavior.isHonest():
 		return fmt.Errorf("an honest server is accused: %s", f.Message)
-	case f.Error == Failed && tr.behavior == forwarding && !hasBadCursor && !mayLackSubject:
+	case f.Error == Failed && tr.behavior == forwarding && !hasBadCursor && !mayLackSubject && !isErasedCondition:
 		return fmt.Errorf("the call has failed without a reason: %s", f.Message)
 	}
 	return nil

@@ -40,9 +40,12 @@ func startDriverProcess(t *testing.T, command []string) *driverProcess {
 	return p
 }
 
+// maxProofWait is how long an SDK asks for the missing proof of a write.
+const maxProofWait = time.Minute
+
 // serve sends a request and waits for its answer. It kills a driver that hangs.
 func (p *driverProcess) serve(r sdkRequest) (a sdkAnswer) {
-	defer time.AfterFunc(2*e2e.WaitTimeout, func() { _ = p.cmd.Process.Kill() }).Stop()
+	defer time.AfterFunc(maxProofWait+2*e2e.WaitTimeout, func() { _ = p.cmd.Process.Kill() }).Stop()
 	err := p.requests.Encode(r)
 	if err == nil {
 		err = p.answers.Decode(&a)
