@@ -230,7 +230,7 @@ func (p *failurePlan) record(f fault, in *request, x exchange, err error) {
 	isRedirect := slices.Contains([]int{301, 302, 307, 308}, x.status)
 	isRejection := isRedirect || (x.status/100 == 4 && !slices.Contains([]int{408, 429, 499}, x.status))
 	isFromNode := f == noFault || f == retrying
-	isFinal := isFromNode && bytes.Contains(x.body, []byte(`"final":true`))
+	isFinal := isFromNode && bytes.Contains(x.body, []byte(`"rejections":`))
 	for _, w := range p.fatesOf(in) {
 		w.wasReceived = true
 		w.hasFailed = w.hasFailed || err != nil || x.status >= 500
