@@ -17,9 +17,6 @@ import (
 // loadBooks returns the books of the surviving ledger.
 func loadBooks(ctx context.Context, c *client.Client) (*accounts.Table, error) {
 	declared, err := c.Books(ctx)
-	if client.IsCode(err, client.CodeNoRoute) {
-		return nil, nil // The node's release has no books.
-	}
 	if err != nil {
 		return nil, err
 	}

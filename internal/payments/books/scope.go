@@ -76,7 +76,7 @@ func findScopes(ctx context.Context, c *client.Client, o Options, first, end uin
 	if len(prefixes) == 0 {
 		// The list is only the server's claim, but the rules of each book are proven.
 		listed, err := c.Books(ctx)
-		if err != nil && !client.IsCode(err, client.CodeNoRoute) {
+		if err != nil {
 			return nil, fmt.Errorf("list the books: %w", err)
 		}
 		prefixes = listed.Dropped
