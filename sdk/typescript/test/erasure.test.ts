@@ -15,7 +15,7 @@ import {
   checkProof,
 } from "scribe-ledger";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { Ledger, collect, jsonOnly, tampering } from "./harness.js";
+import { Ledger, collect, jsonOnly, problemOf, tampering } from "./harness.js";
 
 /** Its last byte is 0xA0, which is white space in Latin-1. */
 const NAME = '<b>"Zoë" 山田 voilà';
@@ -477,6 +477,25 @@ test.each([
   expect((await collect(c.subjectRecords(name))).map((e) => e.text())).toEqual(["a", "b", "c"]);
   expect(urls.filter((url) => url.includes("/v1/proof/answer"))).toHaveLength(1);
   expect(urls.filter((url) => url.includes("/verify/"))).toHaveLength(singles);
+});
+
+test.each([
+  [-1n, RollbackError],
+  [0n, VerificationError],
+])("an archive reader that ends %i after a record may lack its proof", async (offset, kind) => {
+  const { seq } = await new Client(ledger.url).put("lagging", "v", { subject: `lag ${offset}` });
+  const c = verifying(async (url, init) => {
+    const isPage = url.includes("ledger_tree");
+    if (!isPage && !url.includes("/verify/")) return fetch(url, init);
+
+    const body = problemOf(isPage ? "proof_unavailable" : "version_not_found");
+    const headers = {
+      "content-type": "application/problem+json",
+      "x-scribe-applied": String(seq + offset),
+    };
+    return new Response(body, { status: isPage ? 409 : 404, headers });
+  });
+  await expect(collect(c.subjectRecords(`lag ${offset}`))).rejects.toThrow(kind);
 });
 
 test.each(["home", "road"])("a record with a forged %s is rejected", async (genuine) => {

@@ -40,16 +40,16 @@ export function isFromArchive(path: string, response: Reply): boolean {
 }
 
 /**
- * Rejects the response to a linearizable read if its server lacks pinned entries. Only an archive
+ * Rejects the response to a linearizable read if its server lacks needed entries. Only an archive
  * reader can. Its true response may contradict what another server has proven, and so must not reach
  * that comparison.
  */
-export function checkNotBehind(response: Reply, pinned: bigint): void {
+export function checkNotBehind(response: Reply, needed: bigint): void {
   const size = reportedSize(response);
   const describesState = response.ok || [404, 410].includes(response.status);
-  if (!describesState || size === undefined || size >= pinned) return;
+  if (!describesState || size === undefined || size >= needed) return;
   throw new RollbackError(
-    `the server is behind: an archive reader with ${size} entries has served a part of the call, but the pinned checkpoint has ${pinned}`,
+    `the server is behind: an archive reader with ${size} entries has served a part of the call, which needs ${needed}`,
   );
 }
 

@@ -158,6 +158,8 @@ export interface Request {
   isOnlyCheck?: boolean;
   /** Set for a read whose response a verifying client compares with another one's proof. */
   isCompared?: boolean;
+  /** The entries that such a read needs, if another server has shown more than the pin has. */
+  minSize?: bigint;
   /** Set if the caller takes over the exchange of a successful response, and closes it. */
   staysOpen?: boolean;
   /** A status of an error that is passed to `read` like a success. */
@@ -428,6 +430,7 @@ export class Transport {
       exchange.checkBody = (received) => checkForm(method ?? "GET", path, response, received);
       this.hasUsedArchive ||= isFromArchive(path, response);
       if (pinned) checkNotBehind(response, pinned);
+      if (request.isCompared && request.minSize) checkNotBehind(response, request.minSize);
       const hint = response.headers.get("x-scribe-hint");
       if (hint) this.notifier.notify(() => this.onHint?.(hint));
       context.trail?.observe(response.headers.get("x-scribe-list"));

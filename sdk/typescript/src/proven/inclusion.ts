@@ -84,7 +84,7 @@ export async function fetchInclusion(
 ): Promise<Included> {
   const path = withQuery(keyPath("/verify/", key), { seq });
   // Another server may have named that version.
-  const request = { path, isCompared: true };
+  const request = { path, isCompared: true, minSize: seq + 1n };
   const fetch = async () => {
     const body = await transport.send(request, context, (open) => open.bytes(MAX_PROOF_BYTES));
     return verifyInclusion(body, key, seq);
