@@ -110,7 +110,9 @@ func TestSize(t *testing.T) {
 		for path, f := range files() {
 			// No view requests the licenses, which are a page of their own.
 			isAsset := !strings.HasSuffix(path, ".js") && path != "/ui/licenses.txt"
-			if isLoaded[path] || isAsset {
+			// The page of an evidence file is requested only when the user saves one.
+			isEvidencePage := strings.HasPrefix(path, "/ui/template-")
+			if (isLoaded[path] && !isEvidencePage) || isAsset {
 				total += len(f.gzipped)
 			}
 		}
