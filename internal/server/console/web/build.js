@@ -42,16 +42,11 @@ const UNUSED_HELPERS = {
   "proven.feed": "verifyEvent verifyErasure isProvable rewind enterCluster",
   "proven.trust": "acceptLoss recordLoss replacePin awaitCosigned", // It has no witness policy.
   "proven.signers": "replaceGiven revives rememberSigners", // Its key is not in a file.
-  "http.transport": "clearSuspect suspectsAll",
   "proven.storedtrust": "discardPin",
-  "proven.ownwrites": "begin markUnsettled hasReceipt canClaim record", // Its plain client writes.
-  "proven.answers": "acceptAttached verifyDependents",
-  "verify.stateproof.state": "findAllBefore",
 };
 const UNUSED = [
   "unflushed",
   "http.upload",
-  "proven.writes",
   "proven.sharedhashes",
   "proven.signedtime",
   "proven.audits",

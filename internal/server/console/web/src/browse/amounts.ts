@@ -14,17 +14,30 @@ export function isBalance({ contentType }: Row): boolean {
   return withoutCommitment(contentType) === BALANCE_TYPE;
 }
 
+/** Returns the content type for a put, which must not make its version look like an add. */
+export function toDirectType(contentType: string): string {
+  return withoutCommitment(contentType.trim()) === BALANCE_TYPE ? "application/json" : contentType;
+}
+
+/** Reports whether a version looks like an add, but lacks the commitment that no put can have. */
+export function isUncommitted({ contentType }: Row): boolean {
+  return contentType === BALANCE_TYPE;
+}
+
 /** Returns the balance that a version leaves for the next add. An absent key counts as 0. */
-function balanceAfter(row: Row | undefined): bigint | undefined {
+export function balanceAfter(row: Row | undefined): bigint | undefined {
   if (row?.op !== "put") return 0n;
   const text = (row.value && decodeText(row.value)) ?? "";
   return /^[ \t\r\n]*[+-]?\d+[ \t\r\n]*$/.test(text) ? BigInt(text) : undefined;
 }
 
-/** Describes a balance. `isComplete` indicates that `preceding`, if any, is known to precede it. */
+/**
+ * Describes a version of a balance. Only an add has an amount. `isComplete` indicates that
+ * `preceding`, if any, is known to precede the version.
+ */
 export function describeChange(row: Row, preceding: Row | undefined, isComplete: boolean) {
   const [balance, before] = [balanceAfter(row), balanceAfter(preceding)];
-  if (!isBalance(row) || balance === undefined) return undefined;
-  if (!isComplete || before === undefined) return `Balance ${balance}`;
+  if (row.op !== "put" || balance === undefined) return undefined;
+  if (!isBalance(row) || !isComplete || before === undefined) return `Balance ${balance}`;
   return `Amount ${balance < before ? "" : "+"}${balance - before} · Balance ${balance}`;
 }

@@ -10,10 +10,15 @@ import type { Row } from "./rows.js";
 const MAX_NAME_BYTES = 200;
 
 export function Name({ name }: { name: Uint8Array }) {
+  const omitted = new TextDecoder("utf-8", { ignoreBOM: true }).decode(
+    name.subarray(MAX_NAME_BYTES),
+  );
+  const endsInBlank = omitted !== omitted.trimEnd();
   return (
     <span class="mono">
       <UserText text={name.subarray(0, MAX_NAME_BYTES)} />
-      {name.length > MAX_NAME_BYTES && "…"}
+      {omitted && "…"}
+      {endsInBlank && <UserText text={omitted.slice(-1)} />}
     </span>
   );
 }
@@ -58,7 +63,7 @@ function Content({ row }: { row: Row }) {
 
 function Preview({ row: { op, value, contentType } }: { row: Row }) {
   if (op === "delete") return <Badge tone="danger">Deleted</Badge>;
-  const text = value && previewText(value);
+  const text = value && previewText(value)?.trim();
   const kind = value?.length === 0 ? "Empty" : ((value && imageType(value)) ?? contentType);
   return (
     <span class={text ? "preview mono" : "preview muted"}>

@@ -1,26 +1,28 @@
 import { useEffect, useMemo, useState } from "preact/hooks";
-import { type Client, IncompleteError } from "scribe-ledger";
+import { IncompleteError } from "scribe-ledger";
 import {
   Button,
   Checkbox,
   Dialog,
   Field,
+  Notice,
   formatBytes,
   formatCount,
   plural,
   useAction,
 } from "../ui/index.js";
-import { type Ledger, lacksListProof, useLedger } from "../verify/ledger.js";
+import { describeOmissions } from "../verify/coverage.js";
+import { useLedger, useRead } from "../verify/ledger.js";
 import { Failure } from "../verify/verdict.js";
-import { optionsOf } from "./matches.js";
-import { type Query, momentOf } from "./query.js";
-import { type Row, isOwnRecord, mapConcurrently, proveRow } from "./rows.js";
+import { listMatches, mayOmitReadable } from "./matches.js";
+import type { Query } from "./query.js";
 import { fileName, saveFile } from "./save.js";
 import { type TableFormat, encodeEntry, encodeHeader } from "./tables.js";
+import { readWholeList } from "./wholelist.js";
 
 const MAX_ROWS = 100_000;
 const MAX_BYTES = 128 << 20;
-const BATCH_ROWS = 50;
+const PROGRESS_ROWS = 50;
 
 /** Saves all pages of a list. A failed check saves nothing. */
 export function DownloadDialog({ query, onClose }: { query: Query; onClose(): void }) {
@@ -28,21 +30,31 @@ export function DownloadDialog({ query, onClose }: { query: Query; onClose(): vo
   const [format, setFormat] = useState<TableFormat>("csv");
   const noun = query.search ? "results" : query.view;
   const [count, setCount] = useState(0);
-  // It is undefined until a list has turned out to be incomplete.
-  const [allowIncomplete, setAllowIncomplete] = useState<boolean>();
+  const [allowIncomplete, setAllowIncomplete] = useState(false);
+  const [wasIncomplete, setWasIncomplete] = useState(false);
+  // This only warns early. The download checks its own answer, and reports any failure.
+  const { value: coverage } = useRead(
+    async (ledger, signal) =>
+      query.search && (await listMatches(ledger, query, query.search, 1, signal)).coverage,
+    [],
+  );
+  const omissions = coverage && mayOmitReadable(coverage) && describeOmissions(coverage);
   const abort = useMemo(() => new AbortController(), []);
   useEffect(() => () => abort.abort(), []);
 
   const save = async () => {
     const parts = [encodeHeader(format)];
     let bytes = 0;
-    for await (const row of readAll(ledger, query, !!allowIncomplete, abort.signal)) {
+    setCount(0);
+    for await (const row of readWholeList(ledger, query, allowIncomplete, abort.signal)) {
       bytes += row.value?.length ?? 0;
-      if (parts.push(encodeEntry(format, row)) > MAX_ROWS + 1 || bytes > MAX_BYTES) {
+      parts.push(encodeEntry(format, row));
+      const rows = parts.length - 1;
+      if (rows > MAX_ROWS || bytes > MAX_BYTES) {
         const limits = `${formatCount(MAX_ROWS)} rows or ${formatBytes(MAX_BYTES)}`;
         throw new Error(`the list has more than ${limits}; narrow it, or use scribe export`);
       }
-      if (parts.length % BATCH_ROWS === 0) setCount(parts.length);
+      if (rows % PROGRESS_ROWS === 0) setCount(rows);
     }
     abort.signal.throwIfAborted();
     const name = query.search?.index ?? fileName(query.prefix, "ledger");
@@ -52,8 +64,8 @@ export function DownloadDialog({ query, onClose }: { query: Query; onClose(): vo
   const { run, isBusy, error } = useAction(() =>
     save().catch((failure: unknown) => {
       if (!(failure instanceof IncompleteError)) throw failure;
-      setAllowIncomplete(false);
-      throw new Error("some documents could not be evaluated, so the list may lack them");
+      setWasIncomplete(true);
+      throw new Error("some values could not be evaluated, so the list may lack them");
     }),
   );
 
@@ -75,8 +87,9 @@ export function DownloadDialog({ query, onClose }: { query: Query; onClose(): vo
             <option value="ndjson">NDJSON, with exact values</option>
           </select>
         </Field>
+        {omissions && <Notice tone="warning">{omissions}</Notice>}
         {error !== undefined && <Failure title="Nothing was saved" error={error} />}
-        {allowIncomplete !== undefined && (
+        {(omissions || wasIncomplete) && (
           <Checkbox
             label="Save the list although it may be incomplete"
             checked={allowIncomplete}
@@ -84,7 +97,9 @@ export function DownloadDialog({ query, onClose }: { query: Query; onClose(): vo
           />
         )}
         <div class="row end">
-          {isBusy && <span class="muted small">{plural(count, "row")}</span>}
+          <span class="muted small" role="status">
+            {isBusy && `${plural(count, "row")} read`}
+          </span>
           <Button onClick={onClose}>Cancel</Button>
           <Button type="submit" variant="primary" icon="download" busy={isBusy}>
             Download
@@ -93,45 +108,4 @@ export function DownloadDialog({ query, onClose }: { query: Query; onClose(): vo
       </form>
     </Dialog>
   );
-}
-
-/** Yields a whole list with its values, and proves as much as the access key allows. */
-async function* readAll(
-  ledger: Ledger,
-  query: Query,
-  allowIncomplete: boolean,
-  signal: AbortSignal,
-): AsyncGenerator<Row> {
-  const { plain, verified } = ledger;
-  const { view, prefix, filter, op, fromTime, toTime, search } = query;
-  const options = { prefix, filter, fromTime, toTime, keysOnly: !ledger.mayReadValues, signal };
-  const list = (client: Client) =>
-    search
-      ? client.query(search.index, {
-          ...optionsOf(query, search),
-          reverse: search.reverse,
-          allowIncomplete,
-          signal,
-        })
-      : client.range({ ...options, ...momentOf(query), allowIncomplete });
-  if (view !== "changes" && verified) {
-    let hasBegun = false;
-    try {
-      for await (const entry of list(verified)) {
-        hasBegun = true;
-        yield entry;
-      }
-      return;
-    } catch (error) {
-      if (hasBegun || !lacksListProof(ledger, error)) throw error;
-    }
-  }
-  const batch: Row[] = [];
-  const prove = () =>
-    mapConcurrently(batch.splice(0), (row) => proveRow(ledger, row, Infinity, signal));
-  for await (const entry of view === "changes" ? plain.entries({ ...options, op }) : list(plain)) {
-    if (isOwnRecord(entry)) continue;
-    if (batch.push(entry) === BATCH_ROWS || entry.size > 1 << 20) yield* await prove();
-  }
-  yield* await prove();
 }

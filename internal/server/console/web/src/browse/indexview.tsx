@@ -19,11 +19,12 @@ import { Name } from "./cells.js";
 import { DownloadDialog } from "./download.js";
 import { QueryEvidenceDialog } from "./evidence.js";
 import type { Page } from "./listing.js";
-import { listMatches } from "./matches.js";
+import { guaranteeOfRows, listMatches } from "./matches.js";
 import { PastNotice, ViewTabs, useDialog } from "./place.js";
 import {
   type Query,
   type Search,
+  checkRange,
   identifyRows,
   isDescending,
   linkTo,
@@ -126,12 +127,20 @@ function Matches(props: { query: Query; search: Search; fields: IndexField[] }) 
     value: page,
     error,
     reload,
-  } = useRead((ledger, signal) => listMatches(ledger, query, search, LIMITS[step], signal), [step]);
+  } = useRead(
+    async (ledger, signal) => {
+      checkRange(search, fields.at(search.eq.length));
+      return listMatches(ledger, query, search, LIMITS[step], signal);
+    },
+    [step],
+  );
   const isSigned = useSignedAnswers();
   if (error) return <Failure title="The query has failed" error={error} retry={reload} />;
   if (!page) return <Loading label="Reading and verifying" />;
   const { rows, proven, hasMore, coverage } = page;
   const isComplete = coverage?.complete ?? true;
+  const isProvenList = proven === "current";
+  const guarantee = isProvenList && rows.length > 0 ? guaranteeOfRows(search) : proven;
   const key: Column<Row> = {
     title: "Key",
     cell: ({ keyBytes: key, seq }) => (
@@ -149,9 +158,13 @@ function Matches(props: { query: Query; search: Search; fields: IndexField[] }) 
         <Verdict
           isSigned={isSigned}
           isPartial={!isComplete}
-          proven={rows.length > 0 || proven === "current" ? proven : undefined}
+          proven={rows.length > 0 || isProvenList ? guarantee : undefined}
         />{" "}
-        {describe(search, page, isComplete)}
+        {describe(search, page, isComplete)}{" "}
+        {isSigned &&
+          isProvenList &&
+          guarantee === "inclusion" &&
+          "That nothing is omitted rests on a member's signature."}
       </p>
       {coverage && !isComplete && <Uncovered query={query} search={search} coverage={coverage} />}
       {rows.length === 0 ? (
@@ -198,7 +211,7 @@ function describe({ history }: Search, { proven, rows }: Page, isComplete: boole
   if (!proven) return "Nothing on this page is proven.";
   if (proven === "current") {
     const versions = history
-      ? "Replaced versions are included"
+      ? "Each version is in the ledger, but may have been replaced or deleted"
       : "Each key is at its newest version";
     return `${versions}, and no ${isComplete ? "" : "indexed "}match is omitted.`;
   }

@@ -3,6 +3,7 @@ import { useSession } from "../session.js";
 import { Button, Bytes, Card, EmptyState, Facts, Loading, Time, UserText } from "../ui/index.js";
 import { type Ledger, useLedger, useRead, useSignedAnswers } from "../verify/ledger.js";
 import { Failure, Verdict } from "../verify/verdict.js";
+import { AccountCard } from "./account.js";
 import { Writer } from "./cells.js";
 import { Comparison } from "./compare.js";
 import { DeleteDialog, PutDialog } from "./edit.js";
@@ -57,6 +58,8 @@ export default function KeyView({ query }: { query: KeyQuery }) {
         </div>
       </div>
       <PastNotice query={query} />
+      {/* One version can lie between the two entries of a hold, where the amounts do not add up. */}
+      {!shown.error && seq === undefined && <AccountCard query={query} inputs={inputs} />}
       {shown.error ? (
         <Failure title="The key could not be read" error={shown.error} retry={shown.reload} />
       ) : (

@@ -1,6 +1,6 @@
 // Reads the documents that a query of an index selects.
 
-import type { IndexCoverage, QueryOptions } from "scribe-ledger";
+import type { Guarantee, IndexCoverage, QueryOptions } from "scribe-ledger";
 import { type Ledger, lacksListProof } from "../verify/ledger.js";
 import type { Page } from "./listing.js";
 import { type Query, type Search, momentOf } from "./query.js";
@@ -9,6 +9,19 @@ import { type Row, collect, haveSameEntries, isSmall, proveRows, toRow } from ".
 /** Returns the options of the SDK for a query. */
 export function optionsOf(query: Query, { eq, from, to, history }: Search) {
   return { eq, from, to, history, ...momentOf(query) } satisfies QueryOptions;
+}
+
+/**
+ * Returns what a proven query shows about each of its rows. The SDK's "current" is about the list,
+ * which with all versions also has replaced and deleted ones, and does not tell them apart.
+ */
+export function guaranteeOfRows({ history }: Search): Guarantee {
+  return history ? "inclusion" : "current";
+}
+
+/** Reports whether an answer may omit a value that is neither erased nor expired. */
+export function mayOmitReadable({ complete, onlyErased }: IndexCoverage): boolean {
+  return !complete && !onlyErased;
 }
 
 /** Lists the first `limit` results, with the values that are small. */
@@ -37,7 +50,9 @@ export async function listMatches(
       );
       // The state of a time that the ledger has not reached can have changed.
       if (!haveSameEntries(loaded, listed)) loaded = await proveRows(ledger, listed, signal);
-      const rows = loaded.map((row) => toRow(row, { proven: row.proven && "current" }));
+      const rows = loaded.map((row) =>
+        toRow(row, { proven: row.proven && guaranteeOfRows(search) }),
+      );
       return { rows, proven: "current", hasMore, coverage };
     } catch (error) {
       if (!lacksListProof(ledger, error)) throw error;

@@ -56,6 +56,7 @@ export function parseQuery(params: URLSearchParams): Query {
   const view =
     (["changes", "live", "index"] as const).find((v) => v === params.get("view")) ?? "keys";
   const op = (["put", "delete"] as const).find((op) => op === params.get("op"));
+  const period = view === "live" ? {} : parsePeriod(params.get("from_time"), params.get("to_time"));
   return {
     view,
     prefix: parseKeyParam(params, "prefix"),
@@ -65,10 +66,7 @@ export function parseQuery(params: URLSearchParams): Query {
     from: optional("from", parseSeq),
     ...(view === "keys" || view === "index" ? optional("as_of", parseMoment) : { op }),
     filter: optional("filter", String),
-    ...(view !== "live" && {
-      fromTime: optional("from_time", parseTime),
-      toTime: optional("to_time", parseTime),
-    }),
+    ...period,
     search: view === "index" ? parseSearch(params) : undefined,
     columns: params.has("column") ? params.getAll("column").filter(Boolean) : undefined,
     key: key.length > 0 ? key : undefined,
@@ -82,7 +80,7 @@ export function newSearch(index: string): Search {
 }
 
 /** Reports whether results are descending. `ordering` is the first field without a given value. */
-export function isDescending({ reverse }: Search, ordering?: IndexField): boolean {
+export function isDescending({ reverse }: Pick<Search, "reverse">, ordering?: IndexField): boolean {
   return reverse ?? ordering?.type === "time";
 }
 
@@ -167,6 +165,30 @@ export function parseMoment(text: string): Pick<Query, "asOf" | "asOfTime"> {
  */
 export function includeShownSecond(text: string): string {
   return text.replace(/(?<= \d\d:\d\d:\d\d) UTC$/, ".999999 UTC");
+}
+
+/** Parses the ends of a period, of which each may be empty. */
+export function parsePeriod(...ends: [string | null, string | null]) {
+  const [fromTime, toTime] = ends.map((text) =>
+    text?.trim() ? parseTime(text.trim()) : undefined,
+  );
+  checkPeriod(fromTime, toTime);
+  return { fromTime, toTime };
+}
+
+/** Throws if a period ends before it starts. Its empty result would suggest that nothing happened. */
+export function checkPeriod(from = "", to = ""): void {
+  if (Date.parse(to) < Date.parse(from)) {
+    throw new Error(`the period ends before it starts: ${to} is earlier than ${from}`);
+  }
+}
+
+/** Is like `checkPeriod` for the range of a query on a time or a number. */
+export function checkRange({ from, to }: Pick<Search, "from" | "to">, field?: IndexField): void {
+  if (field?.type === "time") checkPeriod(from, to);
+  if (field?.type === "number" && parseFloat(to) < parseFloat(from)) {
+    throw new Error(`the range ends before it starts: ${to} is less than ${from}`);
+  }
 }
 
 /** Converts a date with an optional time and zone to RFC 3339. The default zone is UTC. */

@@ -2,7 +2,7 @@ import { useLayoutEffect, useState } from "preact/hooks";
 import { Button, Checkbox, ErrorState, Field, Notice, useAction } from "../ui/index.js";
 import { useLedger } from "../verify/ledger.js";
 import { encodeText } from "./keys.js";
-import { type Query, countFilters, linkToList, parseMoment, parseTime } from "./query.js";
+import { type Query, countFilters, linkToList, parseMoment, parsePeriod } from "./query.js";
 import { TimeInput } from "./timeinput.js";
 
 /** Edits the prefix, the moment and the filters of a list. `reload` runs if nothing has changed. */
@@ -40,8 +40,7 @@ export function SearchForm({ query, reload }: { query: Query; reload(): void }) 
       asOfTime: moment?.asOfTime,
       filter: optional(values.filter, String),
       op: optional(values.op, (op) => op as Query["op"]),
-      fromTime: optional(values.fromTime, parseTime),
-      toTime: optional(values.toTime, parseTime),
+      ...parsePeriod(values.fromTime, values.toTime),
     });
     if (target === (location.hash || "#/browse")) reload();
     else location.assign(target);

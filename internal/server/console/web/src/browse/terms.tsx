@@ -5,6 +5,7 @@ import { Button, Checkbox, ErrorState, Field, useAction } from "../ui/index.js";
 import {
   type Query,
   type Search,
+  checkRange,
   isDescending,
   linkToList,
   newSearch,
@@ -21,38 +22,44 @@ interface Props {
   reload(): void;
 }
 
+/** The bounds and the order of one field. */
+type Range = Pick<Search, "from" | "to" | "reverse">;
+
 /** Edits a query: a value for each leading field, and a range on the next. */
 export function TermsForm({ query, search, indexes, reload }: Props) {
   const fields = indexes.find(({ name }) => name === search.index)?.fields ?? [];
   const link = linkToList(query, { columns: undefined });
-  const initial = { ...search, link, asOf: query.asOf?.toString() ?? query.asOfTime ?? "" };
+  const countFilled = (eq: string[]) => [...eq.slice(0, fields.length), ""].indexOf("");
+  // Each field has its own range, which therefore outlasts the retyping of an earlier field's value.
+  const ranges: Partial<Record<number, Range>> = { [countFilled(search.eq)]: search };
+  const asOf = query.asOf?.toString() ?? query.asOfTime ?? "";
+  const initial = { link, eq: search.eq, history: search.history, ranges, asOf };
   const [edited, setDraft] = useState(initial);
   if (edited.link !== link) setDraft(initial);
   const draft = edited.link === link ? edited : initial;
-  const countFilled = (eq: string[]) => [...eq.slice(0, fields.length), ""].indexOf("");
   const filled = countFilled(draft.eq);
   const next = fields.at(filled);
-  const bind = (name: "from" | "to" | "asOf") => ({
-    value: draft[name],
+  const range = draft.ranges[filled] ?? { from: "", to: "" };
+  const setRange = (changes: Partial<Range>) =>
+    setDraft({ ...draft, ranges: { ...draft.ranges, [filled]: { ...range, ...changes } } });
+  const bind = (name: "from" | "to") => ({
+    value: range[name],
     onInput: (event: { currentTarget: { value: string } }) =>
-      setDraft({ ...draft, [name]: event.currentTarget.value }),
+      setRange({ [name]: event.currentTarget.value }),
   });
   const setValue = (at: number, value: string) => {
     const eq = fields.map((_, i) => (i === at ? value : (draft.eq.at(i) ?? "")));
-    // A range and an order must not move to another field.
-    setDraft({
-      ...draft,
-      eq,
-      ...(countFilled(eq) !== countFilled(draft.eq) && { from: "", to: "", reverse: undefined }),
-    });
+    setDraft({ ...draft, eq });
   };
 
   const { run, error } = useAction(async () => {
-    const { index, history, reverse } = draft;
     const eq = draft.eq.slice(0, filled).map((text, i) => toTerm(text, fields[i]));
-    const [from, to] = [draft.from, draft.to].map((text) => (next ? toTerm(text, next) : ""));
+    const [from, to] = [range.from, range.to].map((text) => (next ? toTerm(text, next) : ""));
+    checkRange({ from, to }, next);
     const moment = draft.asOf.trim() ? parseMoment(draft.asOf.trim()) : {};
-    const changes = { search: { index, eq, from, to, history, reverse } };
+    const changes = {
+      search: { ...search, eq, from, to, history: draft.history, reverse: range.reverse },
+    };
     const target = linkToList(query, { ...changes, asOf: moment.asOf, asOfTime: moment.asOfTime });
     if (target === location.hash) reload();
     else location.assign(target);
@@ -102,7 +109,11 @@ export function TermsForm({ query, search, indexes, reload }: Props) {
           </>
         )}
         <Field label="As of">
-          <TimeInput placeholder="Now, a seq or a UTC time" {...bind("asOf")} />
+          <TimeInput
+            placeholder="Now, a seq or a UTC time"
+            value={draft.asOf}
+            onInput={(event) => setDraft({ ...draft, asOf: event.currentTarget.value })}
+          />
         </Field>
       </div>
       <div class="row">
@@ -116,8 +127,8 @@ export function TermsForm({ query, search, indexes, reload }: Props) {
         />
         <Checkbox
           label={next?.type === "time" ? "Newest first" : "Descending"}
-          checked={isDescending(draft, next)}
-          onChange={(reverse) => setDraft({ ...draft, reverse })}
+          checked={isDescending(range, next)}
+          onChange={(reverse) => setRange({ reverse })}
         />
       </div>
       {error !== undefined && <ErrorState title="Nothing was applied" error={error} />}

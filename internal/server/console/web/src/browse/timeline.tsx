@@ -1,14 +1,14 @@
 import { Badge, Bytes, Card, Loading, Time } from "../ui/index.js";
 import { type Ledger, useRead, useSignedAnswers } from "../verify/ledger.js";
 import { Failure } from "../verify/verdict.js";
-import { describeChange, isBalance } from "./amounts.js";
+import { describeChange, isBalance, isUncommitted } from "./amounts.js";
 import { SubjectBadge, Writer } from "./cells.js";
 import { parentOf } from "./keys.js";
 import { type Page, listVersions } from "./listing.js";
 import { type KeyQuery, isPast, linkTo, momentOf } from "./query.js";
 import { collect, isSmall, proveRows } from "./rows.js";
 
-const PAGE_SIZE = 20;
+export const PAGE_SIZE = 20;
 
 const COVERAGE = {
   current: "Proven: no version is omitted.",
@@ -41,6 +41,7 @@ export function Timeline(props: { query: KeyQuery; inputs: unknown[]; selected?:
   );
   const coverage = useSignedAnswers() && value?.proven === "current" ? "signed" : value?.proven;
   if (value?.rows.length === 0 && from === undefined) return null;
+  const hasAdds = value?.rows.some(isBalance);
   const older = value?.rows.at(PAGE_SIZE);
   return (
     <Card title="History" description={value && COVERAGE[coverage ?? "none"]}>
@@ -53,7 +54,9 @@ export function Timeline(props: { query: KeyQuery; inputs: unknown[]; selected?:
             const isNewest = i === 0 && from === undefined;
             const link = linkTo({ ...query, seq: isNewest ? undefined : seq, compare: undefined });
             const isShown = seq === selected || seq === query.compare;
-            const change = describeChange(row, value.rows.at(i + 1), coverage !== "inclusion");
+            const isDirect = hasAdds && row.op === "put" && !isBalance(row);
+            const change =
+              hasAdds && describeChange(row, value.rows.at(i + 1), coverage !== "inclusion");
             return (
               <li key={String(seq)} class={`${row.op} ${isShown ? "shown" : ""}`}>
                 <div class="row">
@@ -61,6 +64,7 @@ export function Timeline(props: { query: KeyQuery; inputs: unknown[]; selected?:
                     Version {String(seq)}
                   </a>
                   {row.op === "delete" && <Badge tone="danger">Deleted</Badge>}
+                  {isDirect && <Badge tone="warning">Set directly</Badge>}
                   {row.erased && <SubjectBadge row={row} />}
                   {isNewest && !isPast(query) && <Badge>Newest</Badge>}
                   {selected !== undefined && !isShown && (
@@ -94,6 +98,12 @@ export function Timeline(props: { query: KeyQuery; inputs: unknown[]; selected?:
             );
           })}
         </ol>
+      )}
+      {value?.rows.some(isUncommitted) && (
+        <p class="muted small">
+          Not proven for some amounts: that an add wrote them. A program can set a balance so that
+          it looks like the add of a client that does not verify.
+        </p>
       )}
       {(older || from !== undefined) && (
         <div class="row">
