@@ -191,3 +191,21 @@ test("an account shows its unit and held amount, and only transfers change it", 
   await button(page, "Save").click();
   await expect.poll(async () => (await payer.get("note"))?.text()).toBe("draft");
 });
+
+test("an access key with prefixes writes through signed answers", async () => {
+  const guarded = await new Ledger().start();
+  onTestFinished(() => guarded.remove());
+  const accessKey = await addKey(guarded, { name: "root", role: "admin" });
+  const writer = { name: "limited", role: "writer", prefixes: ["own/"] };
+  const page = await open(`${guarded.url}/ui#/browse`);
+  await signIn(page, await addKey(guarded, writer, accessKey));
+  await draftKey(page, "own/a");
+  await button(page, "Save").click();
+  await button(page, "Edit").click();
+  await editor(page).fill("edited");
+  await button(page, "Save").click();
+  await page.getByRole("group", { name: "Value" }).getByText("edited").waitFor();
+  await button(page, "Delete").click();
+  await confirmDelete(page);
+  await seeText(page, "The key was deleted");
+});

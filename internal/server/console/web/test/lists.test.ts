@@ -162,3 +162,23 @@ test("a download shows its progress, and Cancel ends its requests", async () => 
   await expect.poll(() => pages).toBe(2);
   await Promise.all([page.waitForEvent("requestfailed"), button(page, "Cancel").click()]);
 });
+
+test("a download of changes has erased values, and rows that lie far apart", async () => {
+  const erasing = await new Ledger().withErasure().start();
+  onTestFinished(() => erasing.remove());
+  const writer = new Client(erasing.url);
+  for (const prefix of ["near/", "far/"]) await writer.put(`${prefix}a`, "", { subject: "ann" });
+  await writer.put("near/b", "kept", { subject: "ben" });
+  await putMany(writer, "noise/", 1000);
+  await writer.put("far/b", "kept", { subject: "ben" });
+  await writer.erase("ann");
+
+  for (const prefix of ["near/", "far/"]) {
+    const page = await open(`${erasing.url}/ui#/browse?view=changes&prefix=${prefix}`);
+    await openDownload(page);
+    expect(await saveRows(page)).toMatchObject([
+      { key: `${prefix}a`, proven: "inclusion", erased: true },
+      { key: `${prefix}b`, proven: "inclusion", value: "kept", subject: "ben" },
+    ]);
+  }
+});
