@@ -42,6 +42,8 @@ type AccessKey struct {
 	// NeedsRotation is set by Keys for an access key with Prefixes that is older than extracts. Until it
 	// is rotated, its clients accept results with the guarantee Included.
 	NeedsRotation bool `json:"needs_rotation,omitempty"`
+	// AlsoSecret is set by Keys for an access key that has a secret besides its Certificate.
+	AlsoSecret bool `json:"also_secret,omitempty"`
 	// GeneratedSecret is set only in the result of AddKey, if the ledger generated the secret. It
 	// cannot be retrieved again.
 	GeneratedSecret string `json:"key,omitempty"`
@@ -58,6 +60,9 @@ type NewAccessKey struct {
 	// ReservedPrefix applies to a ledger's first access key. Only the ledger itself can write under
 	// this prefix. The default is scribe/audit/.
 	ReservedPrefix string
+	// ExtendTenant confirms that an existing Tenant permanently gains those Prefixes that it lacks.
+	// Without it, such an access key is rejected with CodeConfirmationRequired.
+	ExtendTenant bool
 }
 
 // A RotatedKey is an access key that has received a new secret.
@@ -109,17 +114,19 @@ func (c *Client) AddKey(ctx context.Context, k NewAccessKey) (AccessKey, error) 
 	if k.Tenant != "" && k.Role == "" {
 		k.Role = string(access.Writer)
 	}
-	k.GeneratedSecret, k.NeedsRotation = "", false // not fields of the request
+	k.GeneratedSecret, k.NeedsRotation, k.AlsoSecret = "", false, false // not fields of the request
 	err = c.changeJSON(ctx, http.MethodPost, keysPath, struct {
 		AccessKey
 		Hash   *access.Hash `json:"secret_sha256,omitempty"`
 		Prefix string       `json:"reserved_prefix,omitempty"`
-	}{k.AccessKey, hash, k.ReservedPrefix}, &out)
+		Extend bool         `json:"extend_tenant,omitempty"`
+	}{k.AccessKey, hash, k.ReservedPrefix, k.ExtendTenant}, &out)
 	return out, err
 }
 
 // RotateKey gives an access key a new secret from DrawSecret. Its previous secrets stay valid for
-// the overlap. It can be retried like AddKey.
+// the overlap. It can be retried like AddKey. It fails with CodeAccessKeyConflict if the access key
+// has expired, or has only a certificate.
 func (c *Client) RotateKey(ctx context.Context, name, secret string, overlap time.Duration) (RotatedKey, error) {
 	var out RotatedKey
 	hash, err := hashOf(secret)

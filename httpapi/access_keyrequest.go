@@ -1,7 +1,7 @@
 package httpapi
 
 import (
-	"errors"
+	"fmt"
 	"strconv"
 	"strings"
 	"time"
@@ -16,6 +16,8 @@ type keyRequest struct {
 	reserved string        // reserved prefix, which is set along with the first access key
 	overlap  time.Duration // rotation only
 	hash     *access.Hash  // hash of a client-generated secret; nil if the server generates one
+
+	mayExtendTenant bool // the caller confirms that an existing tenant gains the key's prefixes
 }
 
 // maxKeyBody is large enough for the maximum number of prefixes, with every byte escaped.
@@ -84,11 +86,10 @@ func (r *keyRequest) decodeField(s *request.Scanner, name string, create bool) (
 		}
 		err = s.Array(func(int) error {
 			prefix, err := s.Text()
-			if len(r.key.Prefixes) == access.MaxPrefixes {
-				return errors.Join(err, s.Errorf("an access key can have at most %d prefixes", access.MaxPrefixes))
+			if err != nil {
+				return err
 			}
-			r.key.Prefixes = append(r.key.Prefixes, prefix)
-			return err
+			return r.addPrefix(prefix)
 		})
 	case name == "expires":
 		if s.Null() {
@@ -114,12 +115,29 @@ func (r *keyRequest) decodeField(s *request.Scanner, name string, create bool) (
 		r.key.ManageSubjects, err = s.Boolean()
 	case name == "open_tenants":
 		r.key.OpenTenants, err = s.Boolean()
+	case name == "extend_tenant":
+		r.mayExtendTenant, err = s.Boolean()
 	case name == "reserved_prefix":
 		r.reserved, err = s.Text()
 	default:
 		return false, nil
 	}
 	return true, err
+}
+
+// addPrefix adds a prefix to the requested access key or tenant. Key.Validate must accept blanks,
+// because it also decides whether a stored access key works.
+func (r *keyRequest) addPrefix(prefix string) error {
+	if len(r.key.Prefixes) == access.MaxPrefixes {
+		return badRequest(fmt.Sprintf("a tenant or an access key can be given at most %d prefixes", access.MaxPrefixes))
+	}
+	if strings.TrimSpace(prefix) != prefix {
+		return badRequest(fmt.Sprintf("the prefix %.80q begins or ends with a blank, so it covers only keys with that blank; remove it",
+			access.Redact(prefix)))
+	}
+
+	r.key.Prefixes = append(r.key.Prefixes, prefix)
+	return nil
 }
 
 // scanOverlap parses how long an old key stays valid after a rotation.

@@ -29,6 +29,7 @@ type accessKeyJSON struct {
 	ManageSubjects bool   `json:"manage_subjects,omitempty"`
 	OpenTenants    bool   `json:"open_tenants,omitempty"`
 	NeedsRotation  bool   `json:"needs_rotation,omitempty"` // lists only
+	AlsoSecret     bool   `json:"also_secret,omitempty"`    // lists only: a secret works besides the certificate
 
 	Key             string    `json:"key,omitempty"`             // the secret, which is returned only once
 	PreviousExpires time.Time `json:"previous_expires,omitzero"` // rotation only
@@ -55,13 +56,15 @@ func (h keysHandler) listKeys(c *call) error {
 	if err != nil {
 		return err
 	}
+	now := c.auth.clusterTime()
 	out := make([]accessKeyJSON, 0, len(keys.Keys()))
 	for _, k := range keys.Keys() {
 		if !c.auth.canManageKey(keys, &k) {
 			continue
 		}
 		listed := accessKeyOf(&k)
-		listed.NeedsRotation = len(k.Prefixes) > 0 && !k.Extracts && !k.NeighborProofs
+		listed.NeedsRotation = len(k.Prefixes) > 0 && !k.Extracts && !k.NeighborProofs && !k.HasExpired(now)
+		listed.AlsoSecret = k.Certificate && len(k.Secrets) > 0
 		out = append(out, listed)
 	}
 	return c.resp.encodeJSON(http.StatusOK, struct {
@@ -99,7 +102,13 @@ func (h keysHandler) addKey(c *call) error {
 		if held := keys.Key(k.Name); held != nil && isSameKey(held, &k) {
 			return access.Change{}, errAlreadyApplied
 		}
-		return keys.Add(k, req.reserved, c.auth.clusterTime())
+
+		// An invalid access key is rejected first, so that a confirmation is not asked in vain.
+		change, err := keys.Add(k, req.reserved, c.auth.clusterTime())
+		if err != nil || req.mayExtendTenant {
+			return change, err
+		}
+		return change, checkTenantGainsNothing(keys, &k)
 	})
 	if err != nil {
 		return err
@@ -217,7 +226,7 @@ func keyProblem(err error) error {
 	case errors.Is(err, access.ErrNoKey):
 		return &problem{status: http.StatusNotFound, code: codeKeyUnknown, detail: err.Error()}
 	case errors.Is(err, access.ErrExists), errors.Is(err, access.ErrLastAdmin), errors.Is(err, access.ErrTooMany),
-		errors.Is(err, access.ErrNotAdmin):
+		errors.Is(err, access.ErrNotAdmin), errors.Is(err, access.ErrCannotRotate):
 		return &problem{status: http.StatusConflict, code: codeKeyConflict, detail: err.Error()}
 	}
 	return badRequest(err.Error())

@@ -1793,7 +1793,8 @@ paths:
       operationId: rotateAccessKey
       summary: Replace the secret of an access key
       description: >-
-        A rotation keeps the previous secrets valid for `overlap`, by default `"24h"`.
+        A rotation keeps the previous secrets valid for `overlap`, by default `"24h"`. An access key that has expired, or that
+        has only a certificate, gets 409 `access_key_conflict`.
       parameters:
         - $ref: '#/components/parameters/name'
       requestBody:
@@ -3457,6 +3458,7 @@ components:
         allow_adds: {type: boolean}
         open_tenants: {type: boolean, description: Limits the writes of a writer without a tenant to open tenants.}
         manage_subjects: {type: boolean}
+        extend_tenant: {type: boolean, description: 'Confirms that an existing tenant permanently gains the prefixes that it lacks, instead of 409 `confirmation_required`.'}
         reserved_prefix: {type: string}
         secret_sha256: {$ref: '#/components/schemas/Hash'}
     AccessKey:
@@ -3475,6 +3477,7 @@ components:
         open_tenants: {type: boolean, description: Limits the writes of a writer without a tenant to open tenants.}
         manage_subjects: {type: boolean}
         needs_rotation: {type: boolean, description: Clients accept proofs of inclusion until the access key is rotated.}
+        also_secret: {type: boolean, description: 'In a list, the access key has a secret besides its certificate.'}
         key: {type: string}
         previous_expires: {type: string, format: date-time}
     Diagnosis:

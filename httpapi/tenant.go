@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -158,6 +159,27 @@ func (h tenantHandler) findNamedTenant(c *call) (*access.Tenant, error) {
 		return nil, keyProblem(access.ErrNoTenant)
 	}
 	return t, nil
+}
+
+// checkTenantGainsNothing returns an error if k would add a prefix to an existing tenant.
+func checkTenantGainsNothing(keys *access.Table, k *access.Key) error {
+	t := keys.Tenant(k.Tenant)
+	if t == nil {
+		return nil
+	}
+
+	var gained []string
+	for _, prefix := range k.Prefixes {
+		if !t.Covers(prefix) {
+			gained = append(gained, fmt.Sprintf("%.80q", prefix))
+		}
+	}
+	if len(gained) == 0 {
+		return nil
+	}
+	return &problem{status: http.StatusConflict, code: codeUnconfirmed,
+		detail: "the tenant " + t.Name + " would gain " + strings.Join(gained, ", ") + " permanently, and its later access keys " +
+			"could read that data; choose among the tenant's prefixes, or confirm that you want to extend the tenant"}
 }
 
 // checkProvisionedKey returns an error if the caller is a provisioner that may not create k.

@@ -103,7 +103,7 @@ func (h tenantHandler) dateRequest(r access.RetentionRequest) access.RetentionRe
 }
 
 func invalidMonths() error {
-	return badRequest(fmt.Sprintf(`"months" must be from 1 to %d, or 0 to keep the values forever`, access.MaxRetentionMonths))
+	return badRequest(fmt.Sprintf("a retention must have 1 to %d months, or 0 to keep the values forever", access.MaxRetentionMonths))
 }
 
 func readRetentionRequest(c *call) (r access.RetentionRequest, _ error) {

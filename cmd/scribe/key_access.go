@@ -117,7 +117,8 @@ role, no prefix and no expiry. It gets a secret even with --certificate.
 
 --tenant sets up a tenant, whose subjects are separate from those of all others.
 The role then defaults to writer, and the prefixes to those of scribe tenant
-create, or else to TENANT/.
+create, or else to TENANT/. A prefix that an existing tenant lacks needs
+--extend-tenant, because the tenant keeps it permanently.
 
 --open-tenants is for a backend that writes for all tenants. It cannot write
 before a tenant is created, where closing that tenant would not erase the value.`,
@@ -134,6 +135,7 @@ before a tenant is created, where closing that tenant would not erase the value.
 		"restrict access to keys with this `PREFIX` (repeatable; default the whole ledger)")
 	kc.prefixes.addFlag(cmd)
 	addTenantFlag(cmd, &kc.key.Tenant, "the `TENANT` that owns the subjects which the access key names")
+	cmd.Flags().BoolVar(&kc.key.ExtendTenant, "extend-tenant", false, "with --tenant, permanently give the tenant the prefixes that it lacks")
 	cmd.Flags().BoolVar(&kc.key.AppendOnly, "append-only", false, "allow creating keys, but not overwriting or deleting them")
 	cmd.Flags().BoolVar(&kc.key.AllowAdds, "allow-adds", false, "with --append-only, also allow adding to balances, and deleting a balance of 0")
 	cmd.Flags().BoolVar(&kc.key.ManageSubjects, "manage-subjects", false, "with --tenant, allow listing, holding and erasing its subjects")
@@ -174,14 +176,23 @@ func (kc *keyAddCmd) run(ctx context.Context, c *client.Client, args []string) (
 	}
 	return issueKey(kc.out, kc.to, func(secret string) (client.AccessKey, string, error) {
 		kc.key.Secret = secret
-		made, err := c.AddKey(ctx, kc.key)
+		made, err := kc.add(ctx, c)
 		return made, describePermissions(made), err
 	})
 }
 
+// add creates the access key. If the node asks for a confirmation, the error names the flag.
+func (kc *keyAddCmd) add(ctx context.Context, c *client.Client) (client.AccessKey, error) {
+	made, err := c.AddKey(ctx, kc.key)
+	if client.IsCode(err, client.CodeConfirmationRequired) {
+		return made, fmt.Errorf("%w; to confirm, add --extend-tenant", err)
+	}
+	return made, err
+}
+
 // addForCertificate adds an access key that has no secret.
 func (kc *keyAddCmd) addForCertificate(ctx context.Context, c *client.Client) error {
-	made, err := c.AddKey(ctx, kc.key)
+	made, err := kc.add(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -208,7 +219,8 @@ func newKeyRotateCommand(run *runner, env *environment, out *printer) *cobra.Com
 		Long: `Rotate prints a new secret for the access key, which keeps its name, role and
 prefixes. The previous secret stays valid for the overlap period, so that its
 users can switch. If the file given with --to holds an admin key, the saved
-login and the contexts that use it get the new secret too.`,
+login and the contexts that use it get the new secret too. An access key that
+has expired, or that has only a certificate, cannot be rotated.`,
 		Example: `  scribe key rotate orders
   scribe key rotate orders --overlap 0s --to orders-access.key`,
 		Args: cobra.ExactArgs(1),
@@ -337,9 +349,16 @@ func (kc *keyListCmd) run(ctx context.Context, c *client.Client, _ []string) err
 // printNeededRotations names the access keys whose clients still accept weaker proofs.
 func (p *printer) printNeededRotations(keys []client.AccessKey) {
 	for _, k := range keys {
-		if k.NeedsRotation {
-			fmt.Fprintf(p.stderr, "note: older clients of %[1]s still accept proofs of inclusion only; run scribe key rotate %[1]s\n", humanize.Key(k.Name))
+		if !k.NeedsRotation {
+			continue
 		}
+
+		name := humanize.Key(k.Name)
+		remedy := "run scribe key rotate " + name
+		if k.Certificate && !k.AlsoSecret {
+			remedy = "revoke it, and add it again"
+		}
+		fmt.Fprintf(p.stderr, "note: older clients of %s still accept proofs of inclusion only; %s\n", name, remedy)
 	}
 }
 

@@ -27,6 +27,9 @@ var (
 	ErrNotAdmin  = errors.New("the first access key must have the admin role and must not expire, because it is needed to create other keys")
 )
 
+// ErrCannotRotate is wrapped with the reason why a new secret would be useless or unexpected.
+var ErrCannotRotate = errors.New("cannot rotate the access key")
+
 // ErrPrefixInUse means that the first access key would reserve a prefix under which clients have written.
 var ErrPrefixInUse = errors.New("the reserved prefix is in use")
 
@@ -114,7 +117,7 @@ func (t *Table) Named(name string) (string, bool) {
 }
 
 // Rotate returns the change that gives an access key a new secret. Its existing secrets expire no
-// later than until.
+// later than until. It returns ErrCannotRotate if the access key has expired or has no secret.
 func (t *Table) Rotate(name string, fresh Hash, until, now time.Time) (Change, error) {
 	return t.rotate(name, fresh, until, now, false)
 }
@@ -129,9 +132,17 @@ func (t *Table) rotate(name string, fresh Hash, until, now time.Time, hasExtract
 	if err != nil {
 		return Change{}, err
 	}
-	if t.HasSecret(fresh) {
+
+	switch {
+	case h.key.HasExpired(now):
+		return Change{}, fmt.Errorf("%w: it has expired, so a new secret would not work; revoke it, and create it again", ErrCannotRotate)
+	case len(h.key.Secrets) == 0:
+		// A secret would admit its holder without the certificate.
+		return Change{}, fmt.Errorf("%w: it has only a certificate, and no secret to replace; renew the certificate instead", ErrCannotRotate)
+	case t.HasSecret(fresh):
 		return Change{}, errSecretInUse
 	}
+
 	k := h.key
 	k.Extracts = k.Extracts || (hasExtracts && len(k.Prefixes) > 0)
 	k.Secrets = []Secret{{SHA256: fresh}}
