@@ -122,12 +122,20 @@ func (tc *tierStatusCmd) run(ctx context.Context, c *client.Client, _ []string) 
 		waiting += fmt.Sprintf(", %s, the oldest for %v", humanize.Size(s.WaitingBytes), s.WaitingAge().Round(time.Second))
 	}
 	p.Printf("waiting   %s\n", waiting)
-	at := ""
-	if s.Published > 0 && s.PublishedAt != "" {
-		at = ", at " + humanize.Line(s.PublishedAt)
-	}
-	p.Printf("archive   %s%s\n", formatPublished(s.Published), at)
+	p.Printf("archive   %s\n", describeArchiveStatus(s))
 	return p.Err
+}
+
+// describeArchiveStatus describes the newest publication that a node knows of.
+func describeArchiveStatus(s client.TierStatus) string {
+	switch {
+	case s.Published == 0 && s.PublishedAt == "":
+		// Since its start, the node has neither read the archive nor received its size from the leader.
+		return "not known yet"
+	case s.Published > 0 && s.PublishedAt != "":
+		return formatPublished(s.Published) + ", at " + humanize.Line(s.PublishedAt)
+	}
+	return formatPublished(s.Published)
 }
 
 // formatPublished describes the range of entries in the archive.

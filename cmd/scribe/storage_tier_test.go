@@ -70,6 +70,10 @@ func TestTierStatusIsPrintable(t *testing.T) {
 	if out := c.mustRun("tier", "status"); strings.Contains(out, "\x1b") || !strings.Contains(out, "problem") {
 		t.Errorf("%q", out)
 	}
+	// A node that has not read the archive does not claim that it is empty.
+	if out := c.mustRun("tier", "status"); !strings.HasSuffix(out, "archive   not known yet\n") {
+		t.Errorf("%q", out)
+	}
 	// The publication time is omitted if nothing is published.
 	c = tierServer(t, map[string]string{"GET /v1/admin/tier": `{"store":"dir:d","published":0,"published_at":"` + moment + `"}`}, 500, "")
 	if out := c.mustRun("tier", "status"); !strings.HasSuffix(out, "archive   nothing published yet\n") {
