@@ -71,5 +71,6 @@ async function parseResponse<T>(response: Response): Promise<T> {
     throw new ApiError(`unexpected response with status ${status}; check the proxy`, status);
   }
   const { detail, code } = (await response.json()) as { detail: string; code: string };
-  throw new ApiError(detail, status, code);
+  // The user has filled in a form, and does not know the JSON that the position refers to.
+  throw new ApiError(detail.replace(/ \(at byte \d+ of the body\)$/, ""), status, code);
 }

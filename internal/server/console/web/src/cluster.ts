@@ -45,6 +45,7 @@ export interface Tier {
   waiting: number;
   waiting_bytes: number;
   published: number;
+  published_at?: string;
 }
 
 /** An upper bound in milliseconds, and a number of requests. */
@@ -79,6 +80,11 @@ export interface Diagnosis {
 /** Reports whether the node serves a published archive, and so has no members and no writes. */
 export function isArchive(status: Status): boolean {
   return status.role === "reader";
+}
+
+/** Reports whether the node has learned the size of the published archive since it started. */
+export function knowsArchiveSize(tier: Tier): boolean {
+  return tier.published > 0 || tier.published_at !== undefined;
 }
 
 /** Reports whether a member responds. Without a leader, only the failure detector knows. */

@@ -7,6 +7,8 @@ export interface AccessKey {
   prefixes: string[];
   expires?: string;
   certificate: boolean;
+  /** Set if a secret works besides the certificate. */
+  also_secret?: boolean;
   neighbor_proofs?: boolean;
   tenant?: string;
   append_only?: boolean;

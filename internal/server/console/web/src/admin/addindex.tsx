@@ -8,7 +8,7 @@ const MAX_FIELDS = 8;
 const NO_FIELD = { path: "", type: "text" };
 const VERBATIM = { autocomplete: "off", autocapitalize: "off", spellcheck: false } as const;
 
-export function AddIndex({ onAdd, onClose }: { onAdd(): void; onClose(): void }) {
+export function AddIndex({ onClose }: { onClose(): void }) {
   const { request } = useSession();
   const [name, setName] = useState("");
   const [prefix, setPrefix] = useState("");
@@ -24,7 +24,6 @@ export function AddIndex({ onAdd, onClose }: { onAdd(): void; onClose(): void })
       method: "POST",
       body: { ...body, clear: clear.match(/[^\s,]+/g) ?? undefined },
     });
-    onAdd();
   }
 
   return (

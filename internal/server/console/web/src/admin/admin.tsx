@@ -1,7 +1,8 @@
 import { type Status, isArchive } from "../cluster.js";
 import { useLoad } from "../load.js";
 import { useSession } from "../session.js";
-import { Card, EmptyState, ErrorState, Loading, PageHeader } from "../ui/index.js";
+import { Card, EmptyState, ErrorState, Loading, PageHeader, useChanges } from "../ui/index.js";
+import { Books } from "./books.js";
 import { Indexes } from "./indexes.js";
 import { AccessKeys } from "./keys.js";
 import { Maintenance } from "./maintenance.js";
@@ -27,6 +28,7 @@ function Sections() {
     error,
     reload,
   } = useLoad((signal) => request<Status>("/cluster/status", { signal }), [], POLL_MS);
+  useChanges(reload);
   return (
     <>
       {error ? (
@@ -36,17 +38,22 @@ function Sections() {
       )}
       {status &&
         (isArchive(status) ? (
-          <Card>
-            <EmptyState icon="lock" title="This node serves a read-only archive">
-              <p>Manage access keys and storage on a member of the cluster.</p>
-            </EmptyState>
-          </Card>
+          <>
+            {" "}
+            <Card>
+              <EmptyState icon="lock" title="This node serves a read-only archive">
+                <p>Manage access keys and storage on a member of the cluster.</p>
+              </EmptyState>
+            </Card>
+            <Books />
+          </>
         ) : (
           <>
             {may("administer") && <AccessKeys />}
             {may("administer") && <Indexes />}
             {may("administer") && <Subjects />}
-            <Maintenance status={status} onChange={reload} />
+            <Books />
+            <Maintenance status={status} />
           </>
         ))}
     </>

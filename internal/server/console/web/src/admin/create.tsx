@@ -1,4 +1,5 @@
 import { useState } from "preact/hooks";
+import { ApiError } from "../api.js";
 import { useSession } from "../session.js";
 import { Checkbox, ConfirmDialog, Field, plural } from "../ui/index.js";
 import { type AccessKey, KEYS_PATH, ROLES } from "./accesskey.js";
@@ -66,9 +67,13 @@ export function CreateKey(props: {
   const [days, setDays] = useState(0);
   const [neighborProofs, setNeighborProofs] = useState(false);
   const [certificate, setCertificate] = useState(false);
+  const [extension, setExtension] = useState<{ scope: string; isConfirmed: boolean }>();
   const { summary, hasPrefixes } = ROLES[role];
   const prefixes = hasPrefixes ? toPrefixes(lines) : [];
   const tenant = (hasPrefixes && tenantText.trim()) || undefined;
+  // The node asks before a tenant gains a prefix. The answer holds only for what it has asked about.
+  const scope = JSON.stringify([tenant, prefixes]);
+  const asked = extension?.scope === scope ? extension : undefined;
   const needsTenant = !!props.tenant || !may("administer");
   const roles = Object.keys(ROLES).filter((role) => !needsTenant || ROLES[role].hasPrefixes);
   const offersNeighborProofs = prefixes.length > 0 && !tenant;
@@ -89,11 +94,18 @@ export function CreateKey(props: {
       prefixes,
       neighbor_proofs: neighborProofs && offersNeighborProofs,
       tenant,
+      extend_tenant: asked?.isConfirmed,
       ...Object.fromEntries(offered.map(([right]) => [right, rights[right]])),
       certificate,
       expires: days ? new Date(Date.now() + days * DAY_MS) : undefined,
     };
-    props.onIssue(await request<AccessKey>(KEYS_PATH, { method: "POST", body }));
+    try {
+      props.onIssue(await request<AccessKey>(KEYS_PATH, { method: "POST", body }));
+    } catch (error) {
+      const needsConfirmation = error instanceof ApiError && error.code === "confirmation_required";
+      if (needsConfirmation) setExtension({ scope, isConfirmed: false });
+      throw error;
+    }
   }
 
   return (
@@ -161,6 +173,13 @@ export function CreateKey(props: {
           label="Use a client certificate with this name instead of a secret"
           checked={certificate}
           onChange={setCertificate}
+        />
+      )}
+      {asked && (
+        <Checkbox
+          label="Give the tenant these prefixes permanently"
+          checked={asked.isConfirmed}
+          onChange={(isConfirmed) => setExtension({ scope, isConfirmed })}
         />
       )}
     </ConfirmDialog>

@@ -14,6 +14,7 @@ import {
   Table,
   UserText,
   formatCount,
+  useChanges,
 } from "../ui/index.js";
 import { AddIndex, INDEXES_PATH } from "./addindex.js";
 
@@ -50,6 +51,7 @@ export function Indexes() {
     [],
     POLL_MS,
   );
+  useChanges(reload);
   return (
     <Card
       title="Indexes"
@@ -74,7 +76,7 @@ export function Indexes() {
       {!!value?.indexes.length && (
         <IndexTable indexes={value.indexes} onRebuild={setRebuilding} onDrop={setDropping} />
       )}
-      {isAdding && <AddIndex onAdd={reload} onClose={() => setIsAdding(false)} />}
+      {isAdding && <AddIndex onClose={() => setIsAdding(false)} />}
       {rebuilding && (
         <ConfirmDialog
           title={`Rebuild ${rebuilding}?`}
@@ -83,7 +85,7 @@ export function Indexes() {
             request(INDEXES_PATH, {
               method: "POST",
               body: { name: rebuilding, rebuild: true },
-            }).then(reload)
+            })
           }
           onClose={() => setRebuilding(undefined)}
         >
@@ -97,9 +99,7 @@ export function Indexes() {
           title={`Drop ${dropping}?`}
           action="Drop"
           danger
-          onConfirm={() =>
-            request(`${INDEXES_PATH}/${dropping}`, { method: "DELETE" }).then(reload)
-          }
+          onConfirm={() => request(`${INDEXES_PATH}/${dropping}`, { method: "DELETE" })}
           onClose={() => setDropping(undefined)}
         >
           <p>

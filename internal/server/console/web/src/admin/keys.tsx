@@ -14,10 +14,10 @@ import {
   Table,
   Time,
   UserText,
+  useChanges,
   usePaging,
 } from "../ui/index.js";
 import { type AccessKey, KEYS_PATH, pathOf } from "./accesskey.js";
-import { useChanges } from "./changes.js";
 import { CreateKey } from "./create.js";
 import { Prefixes } from "./prefixes.js";
 import { Protect, RotateKey } from "./secrets.js";
@@ -39,17 +39,12 @@ export function AccessKeys() {
     [],
   );
   const { rows, controls } = usePaging(value?.keys ?? []);
-  const onChange = useChanges(reload);
-  const dialog = {
-    onClose: () => ask(undefined),
-    onIssue(key: AccessKey) {
-      setIssued(key);
-      onChange();
-    },
-  };
+  useChanges(reload);
+  const dialog = { onClose: () => ask(undefined), onIssue: setIssued };
 
   const card = (
     <Card
+      class="access"
       title="Access keys"
       actions={
         identity.protected && (
@@ -85,7 +80,7 @@ export function AccessKeys() {
           title={`Revoke ${asking.key.name}?`}
           action="Revoke"
           danger
-          onConfirm={() => request(pathOf(asking.key), { method: "DELETE" }).then(onChange)}
+          onConfirm={() => request(pathOf(asking.key), { method: "DELETE" })}
           onClose={dialog.onClose}
         >
           <p>
@@ -138,7 +133,7 @@ function KeyTable({ keys, ask }: { keys: AccessKey[]; ask(asking: Asking): void 
                 <UserText text={key.name} />
               </strong>
               {key.name === identity.name && <Badge tone="info">You</Badge>}
-              {key.certificate && <Badge>Certificate</Badge>}
+              {key.certificate && <Badge>Certificate{key.also_secret && " and secret"}</Badge>}
               {key.expires && Date.parse(key.expires) < Date.now() && (
                 <Badge tone="warning">Expired</Badge>
               )}

@@ -21,7 +21,7 @@ interface Tiered {
   published: number;
 }
 
-export function Maintenance({ status, onChange }: { status: Status; onChange(): void }) {
+export function Maintenance({ status }: { status: Status }) {
   const { request } = useSession();
   const [evicts, setEvicts] = useState(false);
   const [chosen, choose] = useState<number>();
@@ -53,7 +53,6 @@ export function Maintenance({ status, onChange }: { status: Status; onChange(): 
       method: "POST",
       body,
     });
-    onChange();
     return `Node ${leader} is now the leader.`;
   }
 

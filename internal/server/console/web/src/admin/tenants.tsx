@@ -1,8 +1,15 @@
 import { useState } from "preact/hooks";
 import { useLoad } from "../load.js";
 import { useSession } from "../session.js";
-import { Button, Card, ConfirmDialog, ErrorState, Field, Loading } from "../ui/index.js";
-import { useChanges } from "./changes.js";
+import {
+  Button,
+  Card,
+  ConfirmDialog,
+  ErrorState,
+  Field,
+  Loading,
+  useChanges,
+} from "../ui/index.js";
 import { type Closure, CloseTenant, ClosureReport } from "./closure.js";
 import { NameField, PrefixesField, toPrefixes } from "./create.js";
 import { DryRun } from "./dryrun.js";
@@ -46,11 +53,11 @@ export function Tenants({ onIssue, onRevoke }: Props) {
   };
   const onCreate = (created: string) => {
     if (name || cursor || value?.next) show({ name: created });
-    reload();
   };
 
   return (
     <Card
+      class="access"
       title="Tenants"
       description="A tenant owns its key prefixes permanently, and has its own subjects."
       actions={

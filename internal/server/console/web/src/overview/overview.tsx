@@ -1,5 +1,12 @@
 import { ApiError } from "../api.js";
-import { type Diagnosis, type Metrics, type Status, isArchive, isUp } from "../cluster.js";
+import {
+  type Diagnosis,
+  type Metrics,
+  type Status,
+  isArchive,
+  isUp,
+  knowsArchiveSize,
+} from "../cluster.js";
 import { useLoad } from "../load.js";
 import { useSession } from "../session.js";
 import {
@@ -115,7 +122,12 @@ function statsOf(status: Status, metrics: Metrics[]) {
 function describeArchive(node: Metrics | undefined) {
   if (!node) return { value: "–", note: "" };
   if (!node.tier) return { value: "None", note: "no object store is configured" };
-  return { value: formatCount(node.tier.published), note: "entries in the cold tier" };
+
+  const { tier } = node;
+  const warning = tier.problem ? "the cold tier has a problem" : "";
+  if (!knowsArchiveSize(tier)) return { value: "Not known yet", note: warning };
+  const note = warning ? `entries; ${warning}` : "entries in the cold tier";
+  return { value: formatCount(tier.published), note };
 }
 
 /** Explains a failed poll, and links to the consoles of the other members. */

@@ -1,5 +1,5 @@
 import { useState } from "preact/hooks";
-import type { Metrics, Tier } from "../cluster.js";
+import { type Metrics, type Tier, knowsArchiveSize } from "../cluster.js";
 import { useLoad } from "../load.js";
 import { href } from "../router.js";
 import { useSession } from "../session.js";
@@ -82,7 +82,7 @@ export default function Storage() {
           />
         </>
       )}
-      {metrics && <ColdTier tier={metrics.tier} />}
+      {metrics && !error && <ColdTier tier={metrics.tier} />}
     </>
   );
 }
@@ -191,14 +191,8 @@ function ColdTier({ tier }: { tier?: Tier }) {
       </Card>
     );
   }
-  const isWell = tier.usable && !tier.problem;
   return (
-    <Card
-      title="Cold tier"
-      actions={
-        <Badge tone={isWell ? "ok" : "warning"}>{tier.usable ? "Usable" : "Not in use"}</Badge>
-      }
-    >
+    <Card title="Cold tier" actions={<TierState tier={tier} />}>
       {tier.problem && (
         <p>
           <UserText text={sentence(tier.problem)} />
@@ -212,9 +206,20 @@ function ColdTier({ tier }: { tier?: Tier }) {
             </code>
           ),
           "Waiting for upload": `${plural(tier.waiting, "segment")}, ${formatBytes(tier.waiting_bytes)}`,
-          "Published archive": plural(tier.published, "entry", "entries"),
+          "Published archive": knowsArchiveSize(tier)
+            ? plural(tier.published, "entry", "entries")
+            : "Not known yet",
         }}
       />
     </Card>
   );
+}
+
+function TierState({ tier }: { tier: Tier }) {
+  if (tier.problem)
+    return <Badge tone="warning">{tier.usable ? "Has a problem" : "Not in use"}</Badge>;
+  if (!tier.usable) return <Badge>Not checked yet</Badge>;
+  // Only the leader uploads, so another member does not learn why segments wait.
+  if (tier.waiting > 0) return <Badge tone="info">Uploads pending</Badge>;
+  return <Badge tone="ok">No known problem</Badge>;
 }

@@ -1,5 +1,6 @@
 import type { ComponentChildren } from "preact";
 import { useId, useLayoutEffect, useRef } from "preact/hooks";
+import { reportChange } from "./changes.js";
 import { Button, useAction } from "./controls.js";
 import { ErrorState } from "./states.js";
 
@@ -44,7 +45,8 @@ export function ConfirmDialog(props: ConfirmProps) {
   const { title, onClose, children } = props;
   const form = useRef<HTMLFormElement>(null);
   const { run, isBusy, error } = useAction(async () => {
-    await props.onConfirm();
+    // An action that fails may have taken effect too, as when its response is lost.
+    await props.onConfirm().finally(reportChange);
     if (form.current) onClose(); // The user may have closed this dialog and opened another.
   });
   return (

@@ -1,3 +1,4 @@
+export { useChanges } from "./changes.js";
 export { Button, Checkbox, CopyButton, Field, useAction } from "./controls.js";
 export { ConfirmDialog, Dialog } from "./dialog.js";
 export {
