@@ -1,5 +1,6 @@
 import { Client } from "scribe-ledger";
 import { expect, onTestFinished, test } from "vitest";
+import { PAGE_TEMPLATE } from "../../../../../sdk/typescript/src/evidence/template.js";
 import { call } from "./cluster.js";
 import { Ledger, addKey, checkView, open, signIn } from "./harness.js";
 import { button, download, field, go, seeText } from "./sample.js";
@@ -298,7 +299,8 @@ test("an expired value and its subject are not called erased", async () => {
   await button(page, "Evidence").click();
   await button(page, "Continue").click();
   const html = await download(button(page, "Save as HTML"));
-  expect(html.text.match(/"scribe-page" content="(\d+)"/)?.[1]).toBe("14");
+  const versionOf = (page: string) => page.match(/"scribe-page" content="(\d+)"/)?.[1];
+  expect(Number(versionOf(html.text))).toBe(Number(versionOf(PAGE_TEMPLATE) ?? 0));
   await dialog.getByRole("button", { name: "Close" }).last().click();
   await go(page, "verify");
   const file = { name: html.name, mimeType: "", buffer: Buffer.from(html.text) };
