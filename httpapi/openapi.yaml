@@ -1473,6 +1473,7 @@ paths:
     post:
       operationId: releaseSubject
       summary: Release a legal hold
+      description: Fails with 409 `legal_hold` if the subject has no hold of its own, but another hold covers it.
       requestBody:
         required: true
         content:
@@ -2923,6 +2924,8 @@ components:
         erased_through: {type: integer, format: int64, minimum: 0, description: The last generation of keys whose erasure was ordered.}
         destroyed_through: {type: integer, format: int64, minimum: 0, description: The last generation whose keys were destroyed.}
         hold: {type: boolean}
+        own_hold: {type: boolean, description: Present in a description if the subject itself is held.}
+        name_hold: {type: boolean, description: 'Present in a description if its name is held without a tenant, unless tenant_hold is.'}
         tenant_hold: {type: boolean, description: "Present with hold if the subject's whole tenant is held."}
         expired: {type: boolean, description: 'Present if the latest erasure was an expiry, which leaves newer values readable.'}
         was_erased: {type: boolean, description: Present with expired if the person was also erased at an earlier time.}
@@ -2933,6 +2936,20 @@ components:
         live_keys: {type: integer, format: int64, minimum: 0}
         tenant: {$ref: '#/components/schemas/Tenant'}
         namesakes: {$ref: '#/components/schemas/Namesakes'}
+        erased_namesakes:
+          type: array
+          description: The other subjects of this name whose values are all erased or have expired.
+          items:
+            type: object
+            required: [subject_id, erased_through, destroyed_through, hold]
+            properties:
+              subject_id: {$ref: '#/components/schemas/SubjectID'}
+              tenant: {$ref: '#/components/schemas/Tenant'}
+              erased_through: {type: integer, format: int64, minimum: 0}
+              destroyed_through: {type: integer, format: int64, minimum: 0}
+              hold: {type: boolean}
+              expired: {type: boolean}
+              was_erased: {type: boolean}
         writer_prefixes:
           type: object
           description: One prefix for each set of writers, up to ten. With two or more, the name may stand for different people.

@@ -16,7 +16,7 @@ func TestTenantHoldStopsEveryErasure(t *testing.T) {
 	admin.want(200, "POST /v1/admin/seal")
 
 	shop.admin(409, "erase", "ann").has("legal_hold", "scribe tenant release")
-	shop.admin(200, "release", "ann").has(`"hold":true`)
+	shop.admin(409, "release", "ann").has("legal_hold", "nothing was released", "scribe tenant release")
 	shop.admin(200, "describe", "ann").has(`"tenant_hold":true`)
 	shop.adminByID(409, "erase", ann)
 	admin.adminByID(409, "erase", ann)
@@ -30,6 +30,35 @@ func TestTenantHoldStopsEveryErasure(t *testing.T) {
 
 	admin.want(200, "POST /v1/admin/tenants/shop/release").lacks("hold")
 	admin.want(200, "POST /v1/admin/tenants/shop/close").has(`"erased":2`)
+}
+
+func TestReleaseThatChangesNothingFailsUnderAnotherHold(t *testing.T) {
+	admin, shop, _ := startTenants(t)
+	admin.put("shop/1", "v", "ann")
+	admin.admin(200, "hold", "ann")
+	shop.admin(200, "describe", "ann").has(`"name_hold":true`).lacks("own_hold")
+	shop.admin(409, "release", "ann").has("legal_hold", "nothing was released", "without a tenant")
+
+	shop.admin(200, "hold", "ann")
+	admin.admin(200, "release", "ann").has(`"hold":true`)
+	shop.admin(200, "describe", "ann").has(`"own_hold":true`).lacks("name_hold")
+	admin.admin(409, "release", "ann").has("nothing was released", "in the tenant shop")
+
+	for range 2 { // A retry succeeds.
+		shop.admin(200, "release", "ann").has(`"hold":false`)
+	}
+}
+
+func TestLookupNamesTheTenantsWhereANameWasErased(t *testing.T) {
+	admin, shop, _ := startTenants(t)
+	ann := shop.put("shop/1", "v", "ann")
+	const lookUp = `POST /v1/admin/subjects/describe {"subject":"ann","namesakes":true}`
+	admin.want(200, lookUp).lacks("erased_namesakes")
+
+	shop.admin(200, "erase", "ann")
+	admin.want(200, lookUp).has(`"erased_namesakes":[{"subject_id":"`+ann, `"tenant":"shop"`)
+	admin.admin(404, "describe", "ann").has("in the tenant shop are erased").lacks("nothing was written")
+	admin.admin(404, "describe", "Ann").has("nothing was written")
 }
 
 func TestTenantHoldCoversSubjectsFromBeforeTheTenant(t *testing.T) {

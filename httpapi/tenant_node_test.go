@@ -287,7 +287,7 @@ func TestNameWithoutTenant(t *testing.T) {
 	admin.admin(404, "hold", "bob")
 	admin.admin(200, "hold", "ann")
 	admin.node.Subjects().ForgetAll()
-	shop.admin(200, "release", "ann")
+	shop.admin(409, "release", "ann").has("legal_hold")
 	shop.admin(200, "describe", "ann").has(`"hold":true`)
 	shop.admin(409, "erase", "ann").has("legal_hold")
 	admin.adminByID(409, "erase", own)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"maps"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
@@ -114,7 +115,8 @@ func (s *Service) checkHolds(ctx context.Context, targets []namesake) error {
 	return nil
 }
 
-// SetHold places or releases the legal hold of an identified subject.
+// SetHold places or releases the legal hold of an identified subject. A release returns a subject.ErrHold
+// if the subject has no hold of its own, but another hold covers it.
 func (s *Service) SetHold(ctx context.Context, target *Target, hold bool) (Status, error) {
 	action := "release"
 	if hold {
@@ -127,6 +129,10 @@ func (s *Service) SetHold(ctx context.Context, target *Target, hold bool) (Statu
 		if err := s.checkNoAdminHold(target.ID); err != nil {
 			return Status{}, err
 		}
+	}
+	before, err := s.Ledger.SubjectStatus(target.ID)
+	if err != nil {
+		return Status{}, err
 	}
 	status, err := erasure.Status{}, target.unknown
 	if err == nil {
@@ -141,9 +147,23 @@ func (s *Service) SetHold(ctx context.Context, target *Target, hold bool) (Statu
 	}
 	if err == nil && !hold && s.Caller.Table().HasTenants() { // The other kind of hold may remain.
 		d, _ := s.Describe(ctx, target)
+		if d.Hold && !before.Hold {
+			return Status{}, fmt.Errorf("nothing was released: %w", d.explainHold())
+		}
 		status.Hold = d.Hold
 	}
 	return NewStatus(target.ID, status), err
+}
+
+// explainHold returns the subject.ErrHold that says how to release the hold on a described subject.
+func (d *Description) explainHold() error {
+	switch {
+	case d.NameHold || d.TenantHold:
+		return d.widerHold
+	case d.Tenant != "":
+		return decideHold(holdFacts{tenant: d.Tenant, isNamesakeHeld: true, isReached: true})
+	}
+	return subject.ErrHold
 }
 
 // checkNoAdminHold returns an error if the audit trail shows that an admin has placed or replayed a hold

@@ -28,6 +28,8 @@ type NamesakeReport struct {
 	// The tenants' subjects that an access key without a tenant has written, by whether those values
 	// are readable or expired, or all of the subject's values are erased.
 	shared, erased []namesake
+	// The tenants' subjects that have values but no readable one, whoever wrote them, unless they are in Subjects.
+	unreadable []erasedNamesake
 }
 
 type namesake struct {
@@ -38,7 +40,8 @@ type namesake struct {
 	Key      string            `json:"key"`
 	IsShared bool              `json:"shared,omitempty"`
 
-	isPending bool // the keys of an earlier erasure are not destroyed yet
+	status    erasure.Status // zero if no value was found
+	isPending bool           // the keys of an earlier erasure are not destroyed yet
 }
 
 // FindNamesakes searches the tenant's prefixes for the subject without a tenant if target is for a tenant's
@@ -82,6 +85,10 @@ func (s *Service) searchNamesakes(ctx context.Context, target *Target, report *N
 			report.erased = append(report.erased, n)
 		}
 		isReached := n.IsShared && target.isBareName() // even if all of its values have expired
+		isUnreadable := n.Count == 0 && n.status.Erased > 0
+		if isUnreadable && n.Tenant != "" && !isReached {
+			report.unreadable = append(report.unreadable, erasedNamesake{NewStatus(n.ID, n.status), n.Tenant})
+		}
 		switch {
 		case n.Count == 0 && isPartial:
 			unsearched = append(unsearched, n)
@@ -150,6 +157,7 @@ func (s *Service) countValues(ctx context.Context, n *namesake, owner string, mu
 			if err != nil {
 				return false, err
 			}
+			n.status = current
 			n.isPending = current.IsPending()
 		}
 		isByGuest := false
@@ -229,8 +237,16 @@ func (r *NamesakeReport) orNil() *NamesakeReport {
 func (r *NamesakeReport) explainUnknown(err error) error {
 	rejection := &RejectedError{Reason: NoValues, cause: err}
 	switch {
-	case !errors.Is(err, subject.ErrUnknown), errors.Is(r.Failure, subject.ErrUnknown), r.orNil() == nil:
+	case !errors.Is(err, subject.ErrUnknown), errors.Is(r.Failure, subject.ErrUnknown):
 		return err
+	case r.orNil() == nil && len(r.unreadable) == 0:
+		return err
+	case r.orNil() == nil:
+		var owners []namesake
+		for _, n := range r.unreadable {
+			owners = append(owners, namesake{Tenant: n.Tenant})
+		}
+		rejection.Detail = "this subject has no values, and those of its name " + describeOwners(owners) + " are erased or have expired"
 	case r.Failure != nil:
 		return &StepError{Err: r.Failure}
 	case len(r.Subjects) == 0:

@@ -34,11 +34,22 @@ type Description struct {
 	Status
 	Pending
 	Tenant     string          `json:"tenant,omitempty"` // if a name without a tenant stands for this tenant's subject
+	OwnHold    bool            `json:"own_hold,omitempty"`
+	NameHold   bool            `json:"name_hold,omitempty"` // of the name without a tenant; a TenantHold hides it
 	TenantHold bool            `json:"tenant_hold,omitempty"`
 	LiveKeys   int             `json:"live_keys"`
 	Namesakes  *NamesakeReport `json:"namesakes,omitempty"`
 
-	WriterPrefixes *prefixReport `json:"writer_prefixes,omitempty"`
+	ErasedNamesakes []erasedNamesake `json:"erased_namesakes,omitempty"`
+	WriterPrefixes  *prefixReport    `json:"writer_prefixes,omitempty"`
+
+	widerHold error // the result of CheckWiderHolds
+}
+
+// An erasedNamesake is another subject of the same name, all of whose values are erased or have expired.
+type erasedNamesake struct {
+	Status
+	Tenant string `json:"tenant,omitempty"`
 }
 
 // An Erasure is the response to an erasure or a replay.

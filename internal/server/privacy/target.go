@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
@@ -129,9 +130,15 @@ func (s *Service) Describe(ctx context.Context, target *Target) (out Description
 	if target.WantsNamesakes || target.isBareName() || (err != nil && target.Name != "") {
 		found := s.FindNamesakes(ctx, target, false)
 		out.Namesakes = found.orNil()
+		out.ErasedNamesakes = found.unreadable
 		if target.WantsNamesakes {
 			out.Namesakes, err = found, nil
 		} else if n := found.findReached(false); n != nil && d.LiveKeys == 0 {
+			// The tenant's subject is described, and the one without a tenant becomes its namesake.
+			out.ErasedNamesakes = slices.DeleteFunc(out.ErasedNamesakes, func(e erasedNamesake) bool { return e.SubjectID == n.ID })
+			if d.Erased > 0 {
+				out.ErasedNamesakes = append(out.ErasedNamesakes, erasedNamesake{Status: NewStatus(target.ID, d.Status)})
+			}
 			out.SubjectID, out.Tenant = n.ID, n.Tenant
 			d, err = s.Keys.Describe(ctx, n.ID)
 		}
@@ -144,9 +151,11 @@ func (s *Service) Describe(ctx context.Context, target *Target) (out Description
 	}
 	out.Status = NewStatus(out.SubjectID, d.Status)
 	out.LiveKeys = d.LiveKeys
-	widerHold := s.Keys.CheckWiderHolds(ctx, out.SubjectID, cmp.Or(out.Tenant, target.Tenant), target.Name)
-	out.Hold = d.Hold || errors.Is(widerHold, subject.ErrHold)
-	out.TenantHold = errors.As(widerHold, new(*subject.TenantHoldError))
+	out.widerHold = s.Keys.CheckWiderHolds(ctx, out.SubjectID, cmp.Or(out.Tenant, target.Tenant), target.Name)
+	out.OwnHold = d.Hold
+	out.TenantHold = errors.As(out.widerHold, new(*subject.TenantHoldError))
+	out.NameHold = errors.Is(out.widerHold, subject.ErrHold) && !out.TenantHold
+	out.Hold = out.OwnHold || out.NameHold || out.TenantHold
 	if target.WantsWriterPrefixes && err == nil {
 		out.WriterPrefixes = s.findWriterPrefixes(ctx, target, out)
 	}
