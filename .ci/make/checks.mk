@@ -96,7 +96,7 @@ lint-console: ## check that the console's bundle is current, and lint its source
 	@$(CONSOLE_MAKE) check lint
 
 .PHONY: test-console
-test-console: lint-console build ## check that the console's bundle is current, lint it, and test it, or only the test files in VIEWS (needs Node.js, Chromium and curl)
+test-console: lint-console build $(BIN)/versitygw ## check that the console's bundle is current, lint it, and test it, or only the test files in VIEWS (needs Node.js, Chromium and curl)
 	@$(CONSOLE_MAKE) test VIEWS="$(VIEWS)"
 
 .PHONY: site-tools

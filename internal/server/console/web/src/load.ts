@@ -1,4 +1,7 @@
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
+
+const FIRST_PAUSE_MS = 1000;
+const LONGEST_PAUSE_MS = 30_000;
 
 /** The state of a load. After a failed refresh, it has both the error and the previous value. */
 export interface Loaded<T> {
@@ -40,6 +43,32 @@ export function useLoad<T>(
 
   const { value, error } = (isCurrent(state) && state) || {};
   return { value, error, reload: () => setReloads((n) => n + 1) };
+}
+
+/**
+ * Reloads after each result while `isPending` is set, and the tab is visible. The pauses grow, because a
+ * state can be pending for days.
+ */
+export function useReloadWhile(
+  isPending: boolean,
+  { value, error, reload }: Loaded<unknown>,
+): void {
+  const pauseMs = useRef(FIRST_PAUSE_MS);
+  useEffect(() => {
+    if (!isPending) {
+      pauseMs.current = FIRST_PAUSE_MS;
+      return;
+    }
+    let isCancelled = false;
+    void pause(pauseMs.current).then(() => {
+      if (isCancelled) return;
+      pauseMs.current = Math.min(pauseMs.current * 1.5, LONGEST_PAUSE_MS);
+      reload();
+    });
+    return () => {
+      isCancelled = true;
+    };
+  }, [isPending, value, error]);
 }
 
 /** Waits for `ms`, and then until the tab is visible. */

@@ -165,7 +165,9 @@ test("a lookup names the tenants that have a person", async () => {
   await signIn(page, accessKey);
   await field(page, "Subject").fill("ann");
   await button(page, "Look up").click();
-  await seeText(page, "in the tenants clinic, shop");
+  for (const tenant of ["clinic", "shop"]) {
+    await button(page, `Open the subject of ${tenant}`).waitFor();
+  }
 
   await field(page, "Owning tenant (optional)").fill("shop");
   await button(page, "Look up").click();
@@ -176,7 +178,8 @@ test("a lookup names the tenants that have a person", async () => {
   await field(page, "Owning tenant (optional)").fill("");
   await admin.put("other", "", { subject: "ann" });
   await button(page, "Look up").click();
-  await seeText(page, "Readable values of the same name in the tenant clinic: 1");
+  await page.getByRole("row", { name: "clinic 1 readable value" }).waitFor();
+  await page.getByRole("row", { name: "shop Erased" }).waitFor();
 });
 
 test("a name that several writers use needs a second confirmation", async () => {

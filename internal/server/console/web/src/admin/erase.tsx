@@ -1,37 +1,64 @@
 import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
 import { useLoad } from "../load.js";
+import { useSession } from "../session.js";
 import { ConfirmDialog, Field, Loading, Notice, UserText } from "../ui/index.js";
 import { ALWAYS_REMAINS } from "./remains.js";
+import { reword } from "./reword.js";
+import { type Description, type Target, describeSubject, isBareName } from "./subjectapi.js";
 
-/** The prefixes under which an erasure would reach values, one for each set of writers. */
-export interface WriterPrefixes {
-  prefixes: { prefix: string; writers: string[] }[];
-  incomplete?: string;
-}
+const ONE_PERSON = "These values belong to one person";
 
 interface Props {
   label: ComponentChildren;
-  /** The tenants whose values of the same name the erasure reaches too. */
-  reached: (string | undefined)[];
-  findWriters(signal: AbortSignal): Promise<WriterPrefixes>;
-  /** `allPrefixes` is set if the user has stated that the name is one person everywhere. */
-  onConfirm(allPrefixes: boolean): Promise<void>;
+  target: Target;
+  /** `isOnePerson` is set if the user has stated that the name is one person everywhere. */
+  onConfirm(isOnePerson: boolean): Promise<void>;
   onClose(): void;
 }
 
-const UNCHECKED: WriterPrefixes = { prefixes: [], incomplete: "the request has failed" };
+/** What an erasure would reach. */
+interface Reach {
+  /** The tenants whose subjects of the same name it erases, and those whose subjects it leaves. */
+  erased: string[];
+  left: string[];
+  /** The prefixes of the values with their writers, one for each set of writers. */
+  places: string[];
+  /** Says why it may reach more. */
+  incomplete?: string;
+}
+
+const UNCHECKED: Reach = { erased: [], left: [], places: [], incomplete: "the request has failed" };
 
 /** Confirms an erasure, once the node has said whether the name may stand for several people. */
-export function EraseDialog({ label, reached, findWriters, onConfirm, onClose }: Props) {
-  const { value, error } = useLoad(findWriters, []);
-  const writers = error ? UNCHECKED : value;
+export function EraseDialog({ label, target, onConfirm, onClose }: Props) {
+  const session = useSession();
+  // The number of times that the node has asked for the user's statement, after all.
+  const [demands, setDemands] = useState(0);
+  const { value, error } = useLoad(
+    (signal) => describeSubject(session, { ...target, writer_prefixes: true }, signal),
+    [demands],
+  );
+  const reach = error ? UNCHECKED : value && toReach(target, value);
+  const needsStatement = !!reach && (demands > 0 || isAmbiguous(reach) || !!reach.incomplete);
+
+  async function erase(): Promise<void> {
+    try {
+      await onConfirm(needsStatement);
+    } catch (error) {
+      const reworded = reword(error, "set all_prefixes", `tick "${ONE_PERSON}"`);
+      if (reworded !== error) setDemands(demands + 1);
+      throw reworded;
+    }
+  }
+
   return (
     <ConfirmDialog
       title={<>Erase {label}?</>}
       action="Erase"
       danger
-      disabled={!writers}
-      onConfirm={() => onConfirm(!!writers && needsStatement(writers))}
+      disabled={!reach}
+      onConfirm={erase}
       onClose={onClose}
     >
       <p>
@@ -42,12 +69,13 @@ export function EraseDialog({ label, reached, findWriters, onConfirm, onClose }:
         A backup keeps the keys until its next update, and can be used to read the values until
         then.
       </p>
-      {reached.length === 1 && <p>This includes its values in the tenant {reached[0]}.</p>}
-      <p>{ALWAYS_REMAINS}</p>
-      {writers ? (
-        <WritersWarning {...writers} />
-      ) : (
-        <Loading label="Checking who wrote the values" />
+      <p>{ALWAYS_REMAINS} So do versions that were written without a subject.</p>
+      {reach ? <ReachNotices reach={reach} /> : <Loading label="Checking who wrote the values" />}
+      {needsStatement && (
+        <label class="checkbox">
+          <input type="checkbox" required />
+          {ONE_PERSON}
+        </label>
       )}
       <Field label="Type erase to confirm">
         <input required pattern="erase" autocomplete="off" autocapitalize="off" />
@@ -56,33 +84,51 @@ export function EraseDialog({ label, reached, findWriters, onConfirm, onClose }:
   );
 }
 
-/** Reports whether the user must state that the values belong to one person. */
-function needsStatement({ prefixes, incomplete }: WriterPrefixes): boolean {
-  return prefixes.length >= 2 || !!incomplete;
+function toReach(target: Target, { namesakes, writer_prefixes: writers }: Description): Reach {
+  const others = isBareName(target) ? (namesakes?.subjects ?? []) : [];
+  const tenantsOf = (isShared: boolean) =>
+    others.filter((other) => !!other.shared === isShared).flatMap((other) => other.tenant ?? []);
+  return {
+    erased: tenantsOf(true),
+    left: tenantsOf(false),
+    places: writers?.prefixes.map((each) => `${each.prefix} (${each.writers.join(", ")})`) ?? [],
+    incomplete: writers?.incomplete,
+  };
 }
 
-function WritersWarning(writers: WriterPrefixes) {
-  if (!needsStatement(writers)) return null;
-  const places = writers.prefixes.map((place) => `${place.prefix} (${place.writers.join(", ")})`);
+/** Reports whether the name may stand for different people. */
+function isAmbiguous({ erased, places }: Reach): boolean {
+  return erased.length >= 2 || places.length >= 2;
+}
+
+function nameTenants(tenants: string[]): string {
+  return `the ${tenants.length === 1 ? "tenant" : "tenants"} ${tenants.join(", ")}`;
+}
+
+function ReachNotices({ reach }: { reach: Reach }) {
+  const { erased, left, places, incomplete } = reach;
   return (
     <>
-      {places.length >= 2 ? (
+      {erased.length > 0 && <p>This includes its values in {nameTenants(erased)}.</p>}
+      {left.length > 0 && (
+        <p>
+          It leaves the subjects of this name in {nameTenants(left)}, which only the tenant's own
+          access keys have written to.
+        </p>
+      )}
+      {places.length >= 2 && (
         <Notice tone="warning" title="The name may stand for different people">
           <p>
             The subject has values under the prefixes of several writers, such as{" "}
             <UserText text={places.join(", ")} />. All of them will be erased.
           </p>
         </Notice>
-      ) : (
+      )}
+      {incomplete && (
         <Notice tone="warning">
-          Whether the name stands for different people could not be checked:{" "}
-          <UserText text={writers.incomplete ?? ""} />.
+          The check of whom the name stands for is incomplete: <UserText text={incomplete} />.
         </Notice>
       )}
-      <label class="checkbox">
-        <input type="checkbox" required />
-        These values belong to one person
-      </label>
     </>
   );
 }

@@ -3,6 +3,7 @@ import { useSession } from "../session.js";
 import { Badge, Command, ConfirmDialog, Field, Notice, Time, plural } from "../ui/index.js";
 import { TypeName } from "./closure.js";
 import { ALWAYS_REMAINS } from "./remains.js";
+import { reword } from "./reword.js";
 import { type Retention, type Tenant, tenantPath } from "./tenant.js";
 
 const MAX_MONTHS = 1200;
@@ -66,11 +67,16 @@ export function SetRetention(props: { tenant: Tenant; onChange(): void; onClose(
   const months = Number(text);
   const isShorter = months > 0 && months < (retention?.months ?? 0);
 
-  function save(): Promise<unknown> {
+  async function save(): Promise<void> {
     const body = { months, shorten: isShorter };
-    return request(`${tenantPath(name)}/retention`, { method: "POST", body }).finally(
-      props.onChange,
-    );
+    try {
+      await request(`${tenantPath(name)}/retention`, { method: "POST", body });
+    } catch (error) {
+      // Another admin has changed the retention. After the reload, the dialog asks to shorten it.
+      throw reword(error, 'set "shorten"', "confirm the shortening");
+    } finally {
+      props.onChange();
+    }
   }
 
   return (

@@ -1,220 +1,197 @@
 import { useState } from "preact/hooks";
 import { saveFile } from "../browse/save.js";
-import { useLoad } from "../load.js";
+import { useLoad, useReloadWhile } from "../load.js";
 import { useSession } from "../session.js";
 import {
-  Badge,
   Button,
-  ConfirmDialog,
   ErrorState,
   Facts,
   Loading,
   Notice,
-  Time,
   UserText,
   formatCount,
   useAction,
 } from "../ui/index.js";
 import { useChanges } from "./changes.js";
-import { EraseDialog, type WriterPrefixes } from "./erase.js";
+import { EraseDialog } from "./erase.js";
+import { NamesakeChoice } from "./namesakes.js";
+import { Plaintext } from "./plaintext.js";
 import { Records } from "./records.js";
-import { type Remains, RemainsNotice } from "./remains.js";
+import { RemainsNotice } from "./remains.js";
+import {
+  type Description,
+  type Erasure,
+  SUBJECTS_PATH,
+  type Target,
+  describeSubject,
+  fetchReceipt,
+  hasValues,
+  isBareName,
+  isPending,
+  isUnknownSubject,
+} from "./subjectapi.js";
+import {
+  type HoldChange,
+  HoldDialog,
+  HoldNotices,
+  findPlacement,
+  findRelease,
+} from "./subjecthold.js";
+import { ErasureNotices, State } from "./subjectstate.js";
 
-export const SUBJECTS_PATH = "/v1/admin/subjects";
+type Question = "erase" | HoldChange;
 
-export type Target = ({ subject: string } | { subject_id: string }) & { tenant?: string };
-
-interface Namesakes {
-  subjects: { subject_id: string; tenant?: string; count: number; shared?: boolean }[];
-  incomplete?: string;
+interface Props {
+  target: Target;
+  onOpen(target: Target): void;
 }
 
-interface Description extends Status {
-  tenant?: string;
-  tenant_hold?: boolean;
-  live_keys: number;
-  destroy_at?: string;
-  namesakes?: Namesakes;
-  writer_prefixes?: WriterPrefixes;
-}
-
-export interface Status {
-  subject_id: string;
-  erased_through: number;
-  destroyed_through: number;
-  hold: boolean;
-  /** Indicates that the last erasure was an expiry. */
-  expired?: boolean;
-  /** Indicates that the person was erased before that expiry. */
-  was_erased?: boolean;
-}
-
-/** The response to an erasure. Only its receipt proves the subject's name. */
-interface Erasure {
-  receipt?: object;
-  left?: Namesakes;
-  remains?: Remains;
-}
-
-/** Shows the status of one subject, and the actions that it allows. */
-export function Subject({ target }: { target: Target }) {
-  const { request } = useSession();
-  const post = <T,>(action: string, options: object = {}) =>
-    request<T>(`${SUBJECTS_PATH}/${action}`, { method: "POST", body: { ...target, ...options } });
-  const { value, error, reload } = useLoad(() => post<Description>("describe"), []);
-  const [action, setAction] = useState<"erase" | "hold" | "release">();
-  const [erasure, setErasure] = useState<Erasure>();
+/** Loads one subject, and carries out the actions on it. */
+export function Subject({ target, onOpen }: Props) {
+  const session = useSession();
+  const loaded = useLoad((signal) => describeSubject(session, target, signal), []);
+  const { value, error, reload } = loaded;
+  useReloadWhile(!!value && [value, ...(value.erased_namesakes ?? [])].some(isPending), loaded);
   const onChange = useChanges(reload);
-  const download = useAction(async () => {
-    const id = value?.subject_id;
-    const receipt = erasure?.receipt ?? (await request<object>(`/v1/proof/erasure/${id}`));
-    saveFile(`erasure-${id}.json`, [JSON.stringify(receipt, null, 2), "\n"]);
-  });
-  if (error) return <ErrorState title="The subject was not loaded" error={error} retry={reload} />;
-  if (!value) return <Loading />;
+  const [asking, ask] = useState<Question>();
+  const [erasure, setErasure] = useState<Erasure>();
+
+  // A request that has failed may still have taken effect.
+  const post = <T,>(action: string, body: object) =>
+    session.request<T>(`${SUBJECTS_PATH}/${action}`, { method: "POST", body }).finally(onChange);
+  const erase = (isOnePerson: boolean) =>
+    post<Erasure>("erase", { ...target, all_prefixes: isOnePerson || undefined }).then(setErasure);
 
   const label = <UserText text={"subject" in target ? target.subject : target.subject_id} />;
-  const confirm = async (action: string, options?: object) => {
-    try {
-      const result = await post<Erasure>(action, options);
-      if (action === "erase") setErasure(result);
-    } finally {
-      onChange();
-    }
-  };
-  const findWriters = async (signal: AbortSignal) => {
-    const body = { ...target, writer_prefixes: true };
-    const path = `${SUBJECTS_PATH}/describe`;
-    const description = await request<Description>(path, { method: "POST", body, signal });
-    return description.writer_prefixes ?? { prefixes: [] };
-  };
-  const dialog = { onConfirm: () => confirm(action ?? ""), onClose: () => setAction(undefined) };
-  const namesakes = erasure?.left ?? value.namesakes;
-  const others = namesakes?.subjects.filter((other) => other.subject_id !== value.subject_id) ?? [];
-  const reached = others.filter((other) => other.shared).map((other) => other.tenant);
+  const dialog = { label, onClose: () => ask(undefined) };
+  // The node knows a subject without values only for as long as it is held.
+  const isReleased = !!value?.own_hold && !hasValues(value) && isUnknownSubject(error);
   return (
     <div class="stack">
+      {isReleased && <Notice tone="ok">The hold is released.</Notice>}
+      {error !== undefined && !isReleased && (
+        <ErrorState title="The subject was not loaded" error={error} retry={reload} />
+      )}
+      {!value && !error && <Loading />}
+      {value && !error && (
+        <Details target={target} subject={value} erasure={erasure} onAsk={ask} onOpen={onOpen} />
+      )}
+      {asking === "erase" && <EraseDialog target={target} onConfirm={erase} {...dialog} />}
+      {typeof asking === "object" && (
+        <HoldDialog
+          change={asking}
+          onConfirm={() => post(asking.action, asking.target)}
+          {...dialog}
+        />
+      )}
+    </div>
+  );
+}
+
+interface DetailsProps extends Props {
+  subject: Description;
+  /** The response to an erasure on this page. */
+  erasure?: Erasure;
+  onAsk(question: Question): void;
+}
+
+/** Shows the status of a subject, and what its erasure has left. */
+function Details(props: DetailsProps) {
+  const { target, subject, erasure, onOpen } = props;
+  const tenant = subject.tenant ?? target.tenant;
+  const hasNamesakes = !!(subject.namesakes ?? subject.erased_namesakes);
+  const isKnown = hasValues(subject) || subject.hold;
+  const erasedIds = listErased(subject, erasure);
+  return (
+    <>
       <Facts
         facts={{
-          Name: "subject" in target ? label : undefined,
-          Tenant: value.tenant ?? target.tenant,
-          ID: <code>{value.subject_id}</code>,
-          State: <State status={value} />,
-          "Encryption keys": formatCount(value.live_keys),
+          Name: "subject" in target ? <UserText text={target.subject} /> : undefined,
+          Tenant: tenant,
+          ...(isKnown && {
+            ID: <code>{subject.subject_id}</code>,
+            State: <State status={subject} />,
+            "Encryption keys": formatCount(subject.live_keys),
+          }),
         }}
       />
-      {(others.length > 0 || namesakes?.incomplete) && (
+      {!isKnown && !hasNamesakes && (
         <Notice tone="warning">
-          {others.map(({ subject_id, tenant, count }) => (
-            <p key={subject_id}>
-              Readable values of the same name{" "}
-              {tenant ? `in the tenant ${tenant}` : `without a tenant (ID ${subject_id})`}:{" "}
-              {formatCount(count)}
-            </p>
-          ))}
-          {namesakes?.incomplete && <p>More values may have this name: {namesakes.incomplete}.</p>}
+          No value has this subject, and it is not under a legal hold. Names are case-sensitive.
         </Notice>
       )}
-      {value.live_keys === 0 && value.erased_through === 0 && !namesakes && (
-        <Notice tone="warning">
-          No value has this subject. Check the spelling: names are case-sensitive.
-        </Notice>
+      <NamesakeChoice target={target} subject={subject} left={erasure?.left} onOpen={onOpen} />
+      <ErasureNotices subject={subject} />
+      {erasedIds.length > 0 && (
+        <>
+          <Plaintext
+            key={[...erasedIds, subject.erased_through].join()}
+            targets={erasedIds.map((id) => ({ subject_id: id }))}
+          />
+          <RemainsNotice remains={erasure?.remains} />
+        </>
       )}
-      {value.erased_through > value.destroyed_through && (
-        <Notice tone="info">
-          {value.expired ? "The older values have expired." : "The values are erased."} Their keys
-          will be destroyed{" "}
-          {value.destroy_at ? (
-            <>
-              at <Time value={value.destroy_at} />
-            </>
-          ) : (
-            "when the key store allows it"
-          )}
-          .
-        </Notice>
+      <HoldNotices target={target} subject={subject} />
+      <Actions {...props} />
+      {hasValues(subject) && (
+        <Records
+          key={subject.erased_through}
+          // Without a tenant, the name would be ambiguous if tenants have it too.
+          target={tenant ? { ...target, tenant } : { subject_id: subject.subject_id }}
+          showsPlaintext={subject.erased_through === 0}
+        />
       )}
-      {value.live_keys > 0 && value.erased_through > 0 && (
-        <Notice tone="info">
-          {value.expired
-            ? "Only older values have expired. The newer ones are readable."
-            : "Values that were written after the last erasure are readable."}
-        </Notice>
-      )}
-      {value.erased_through > 0 && <RemainsNotice remains={erasure?.remains} />}
-      {value.tenant_hold && (
-        <Notice tone="info">
-          The whole tenant is under a legal hold. A hold on this subject is separate, and outlasts
-          the tenant's.
-        </Notice>
-      )}
+    </>
+  );
+}
+
+/** Returns the sorted IDs of the subjects of this name that have erased or expired values. */
+function listErased(subject: Description, erasure?: Erasure): string[] {
+  const erased = [
+    ...(subject.erased_through > 0 ? [subject] : []),
+    ...(subject.erased_namesakes ?? []),
+    ...(erasure ? [erasure, ...(erasure.reached ?? [])] : []),
+  ];
+  return [...new Set(erased.map((each) => each.subject_id))].sort();
+}
+
+function Actions({ target, subject, erasure, onAsk }: DetailsProps) {
+  const session = useSession();
+  const download = useAction(async () => {
+    const id = (erasure ?? subject).subject_id;
+    const receipt = await fetchReceipt(session, id, erasure);
+    saveFile(`erasure-${id}.json`, [JSON.stringify(receipt, null, 2), "\n"]);
+  });
+  const namesakes = isBareName(target) ? (subject.namesakes?.subjects ?? []) : [];
+  const isErasable = hasValues(subject) || namesakes.some((other) => other.shared);
+  const isHoldable = hasValues(subject) || namesakes.length > 0;
+  const placement = isHoldable ? findPlacement(target, subject) : undefined;
+  const release = findRelease(target, subject);
+  return (
+    <>
       <div class="row">
-        <Button icon="trash" disabled={value.hold} onClick={() => setAction("erase")}>
-          Erase…
-        </Button>
-        {/* Under a tenant's hold, the node does not say whether the subject has its own. */}
-        {(!value.hold || value.tenant_hold) && (
-          <Button icon="lock" onClick={() => setAction("hold")}>
+        {isErasable && (
+          <Button icon="trash" disabled={subject.hold} onClick={() => onAsk("erase")}>
+            Erase…
+          </Button>
+        )}
+        {placement && (
+          <Button icon="lock" onClick={() => onAsk(placement)}>
             Place a hold…
           </Button>
         )}
-        {value.hold && (
-          <Button icon="unlock" onClick={() => setAction("release")}>
+        {release && (
+          <Button icon="unlock" onClick={() => onAsk(release)}>
             Release the hold…
           </Button>
         )}
-        {value.erased_through > 0 && (
+        {(erasure ?? subject).erased_through > 0 && (
           <Button icon="download" busy={download.isBusy} onClick={download.run}>
             Download the receipt
           </Button>
         )}
       </div>
       {download.error !== undefined && <ErrorState title="No receipt" error={download.error} />}
-      <Records
-        key={value.erased_through}
-        target={{ ...target, tenant: value.tenant ?? target.tenant }}
-      />
-      {action === "erase" && (
-        <EraseDialog
-          label={label}
-          reached={reached}
-          findWriters={findWriters}
-          onConfirm={(allPrefixes) => confirm("erase", allPrefixes ? { all_prefixes: true } : {})}
-          onClose={dialog.onClose}
-        />
-      )}
-      {action === "hold" && (
-        <ConfirmDialog title={<>Place a hold on {label}?</>} action="Place the hold" {...dialog}>
-          <p>
-            The subject cannot be erased, and its values do not expire, until an admin releases the
-            hold.
-          </p>
-        </ConfirmDialog>
-      )}
-      {action === "release" && (
-        <ConfirmDialog title={<>Release the hold on {label}?</>} action="Release" {...dialog}>
-          <p>
-            The subject can then be erased and its values can expire, unless its tenant is held.
-          </p>
-        </ConfirmDialog>
-      )}
-    </div>
-  );
-}
-
-export function State({ status }: { status: Status }) {
-  const { erased_through: erased, destroyed_through: destroyed, hold, expired } = status;
-  const isComplete = erased > 0 && erased === destroyed;
-  const isErased = expired ? status.was_erased : isComplete;
-  return (
-    <span class="row">
-      {erased === 0 && !hold && <Badge>Not erased</Badge>}
-      {erased > destroyed && (
-        <Badge tone="warning">{expired ? "Expiry" : "Erasure"} in progress</Badge>
-      )}
-      {isErased && <Badge tone="danger">Erased</Badge>}
-      {expired && isComplete && <Badge>Older values expired</Badge>}
-      {hold && <Badge tone="info">Legal hold</Badge>}
-    </span>
+    </>
   );
 }

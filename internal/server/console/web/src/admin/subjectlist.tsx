@@ -1,10 +1,11 @@
 import { useState } from "preact/hooks";
-import { useLoad } from "../load.js";
+import { useLoad, useReloadWhile } from "../load.js";
 import { useSession } from "../session.js";
 import { Button, ErrorState, Table, Time, UserText } from "../ui/index.js";
 import { useChanges } from "./changes.js";
 import { HoldTenant } from "./hold.js";
-import { SUBJECTS_PATH, State, type Status, type Target } from "./subject.js";
+import { SUBJECTS_PATH, type Status, type Target, isPending } from "./subjectapi.js";
+import { State } from "./subjectstate.js";
 
 const PAGE_SIZE = 20;
 /** The node lists erasures and expiries together, and either can be rare among the others. */
@@ -83,7 +84,9 @@ export function SubjectList({ title, kind, onOpen }: Props) {
     );
   }
 
-  const { value, error, reload } = useLoad(load, [start]);
+  const loaded = useLoad(load, [start]);
+  const { value, error, reload } = loaded;
+  useReloadWhile(!!value?.subjects.some((row) => !row.marker && isPending(row)), loaded);
   const onChange = useChanges(reload);
   return (
     <>

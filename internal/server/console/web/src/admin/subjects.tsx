@@ -1,6 +1,7 @@
 import { useRef, useState } from "preact/hooks";
 import { Button, Card, Checkbox, Field } from "../ui/index.js";
-import { Subject, type Target } from "./subject.js";
+import { Subject } from "./subject.js";
+import type { Target } from "./subjectapi.js";
 import { SubjectList } from "./subjectlist.js";
 
 /** Looks up a subject, and lists holds, erasures and expiries. No name reaches an address. */
@@ -52,7 +53,7 @@ export function Subjects() {
         </Button>
         <Checkbox label="This is a subject ID" checked={isId} onChange={setIsId} />
       </form>
-      {opened && <Subject key={opened.count} target={opened.target} />}
+      {opened && <Subject key={opened.count} target={opened.target} onOpen={openListed} />}
       <SubjectList title="Legal holds" kind="holds" onOpen={openListed} />
       <SubjectList title="Erasures" kind="erasures" onOpen={openListed} />
       <SubjectList title="Expiries" kind="expiries" onOpen={openListed} />
