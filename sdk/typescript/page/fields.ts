@@ -1,61 +1,15 @@
-// Finds the JSON fields of records. Numbers keep their text, so nothing is rounded.
+// Chooses the JSON fields that the table shows, and formats them.
 
-import { toExactText } from "../src/base/bytes.js";
-import { type Json, JsonNumber, parseJson } from "../src/base/json.js";
+import { type Json, JsonNumber } from "../src/base/json.js";
 import { compare } from "../src/base/keyrange.js";
+import { type Item, WHOLE_VALUE, fieldOf } from "../src/evidence/fields.js";
 import { type Value, order } from "../src/filter/value.js";
-import type { Row } from "../src/verify/document.js";
 
 const MAX_COLUMNS = 8;
 const MAX_DEPTH = 4;
 /** The columns are chosen from about this many records, of which a fifth must have the field. */
 const SAMPLE = 1000;
 export const MAX_CELL_LENGTH = 120;
-/** The path of a value that is itself a number, such as a balance. */
-export const WHOLE_VALUE = "$";
-
-/** A record with its parsed value, if that is a JSON object or array. */
-export interface Item extends Row {
-  json?: Json;
-  /** Set if the record is a balance. Its amount is set only if the file proves that too. */
-  balance?: bigint;
-  amount?: bigint;
-}
-
-export function toItem(row: Row): Item {
-  const json = parseValue(row);
-  return json instanceof Map || Array.isArray(json) ? { ...row, json } : row;
-}
-
-/** Returns the value of a record, if that is JSON without repeated names. */
-export function parseValue(row: Row): Json | undefined {
-  try {
-    return parseJson((row.value && toExactText(row.value)) ?? "");
-  } catch {
-    return undefined;
-  }
-}
-
-/** Returns why the value of a record is unreadable, or undefined if it is not. */
-export function erasureOf({ subject }: Row): "erased" | "expired" | undefined {
-  if (!subject?.erased) return undefined;
-  return subject.expired ? "expired" : "erased";
-}
-
-/** Returns the field at a path, which has member names or array indexes, separated by dots. */
-export function fieldOf({ json }: Item, path: string): Json | undefined {
-  for (const name of path.split(".")) {
-    if (json instanceof Map) json = json.get(name);
-    else json = Array.isArray(json) && /^(0|[1-9]\d*)$/.test(name) ? json.at(+name) : undefined;
-  }
-  return json;
-}
-
-/** Returns the literal of a number, or of a string with a plain decimal, as amounts often are. */
-export function numberIn(field: Json | undefined): string | undefined {
-  if (field instanceof JsonNumber) return field.text;
-  return typeof field === "string" && /^-?(0|[1-9]\d*)(\.\d+)?$/.test(field) ? field : undefined;
-}
 
 /** Returns the paths of the common fields, followed by `totals`. */
 export function chooseColumns(items: Item[], totals: string[]): string[] {

@@ -8,6 +8,8 @@ import {
   VerificationError,
   messageOf,
 } from "../src/errors.js";
+import { withAmounts } from "../src/evidence/amounts.js";
+import { toItem } from "../src/evidence/fields.js";
 import { findConfirmation, parseAuditor } from "../src/verify/audit.js";
 import { cosignersOf, fingerprintOf } from "../src/verify/document.js";
 import { type Statement, verifyEvidence } from "../src/verify/evidence.js";
@@ -15,9 +17,7 @@ import { markExpired } from "../src/verify/expiredrows.js";
 import { chainKeysOf, keysForFile } from "../src/verify/keychain.js";
 import { type Checkpoint, isSigned } from "../src/verify/note.js";
 import { isOnlyErasedRecorded } from "../src/verify/onlyerased.js";
-import { withAmounts } from "./amounts.js";
 import { type Content, byId, count, element, fill, showBytes, showName } from "./dom.js";
-import { toItem } from "./fields.js";
 import { applyLooks } from "./looks.js";
 import { showTable } from "./table.js";
 import { showTotals } from "./totals.js";

@@ -2,11 +2,12 @@
 
 import { type Bytes, EMPTY, toExactText, toText } from "../src/base/bytes.js";
 import { formatNanos } from "../src/base/time.js";
+import { withoutCommitment } from "../src/evidence/amounts.js";
+import { type Item, erasureOf, fieldOf, numberIn } from "../src/evidence/fields.js";
 import { type Value, toNumber } from "../src/filter/value.js";
 import type { Row } from "../src/verify/document.js";
 import { plainTypeOf } from "../src/verify/envelope.js";
 import type { LedgerRecord } from "../src/verify/record.js";
-import { withoutCommitment } from "./amounts.js";
 import {
   type Content,
   button,
@@ -19,13 +20,9 @@ import {
   showName,
 } from "./dom.js";
 import {
-  type Item,
   MAX_CELL_LENGTH,
   chooseColumns,
   compareValues,
-  erasureOf,
-  fieldOf,
-  numberIn,
   fitsColumns,
   formatField,
 } from "./fields.js";

@@ -1,12 +1,12 @@
 // Describes a statement for a reader without a technical background.
 
 import { formatNanos, toNanos } from "../src/base/time.js";
+import { erasureOf } from "../src/evidence/fields.js";
 import type { Confirmation } from "../src/verify/audit.js";
 import type { Claim } from "../src/verify/claim.js";
 import type { Statement } from "../src/verify/evidence.js";
 import type { QueryClaim, QueryAnswer } from "../src/verify/query.js";
 import { type Content, count, element, showBytes, showName } from "./dom.js";
-import { erasureOf } from "./fields.js";
 
 const WITHOUT_VALUES = " The values are left out; their hashes identify them.";
 

@@ -12,10 +12,12 @@ export { setEd25519Fallback } from "./base/ed25519.js";
 export { fingerprint } from "./evidence/evidence.js";
 export { checkEvidence, evidenceKey } from "./evidence/file.js";
 export { evidenceHtml } from "./evidence/html.js";
+export { receiptWithKeyChain } from "./evidence/keychain.js";
 export { trustStorage } from "./proven/store.js";
 export { NotErasedError, checkErasureReceipt } from "./subjects.js";
 export { tracePath } from "./trace.js";
 export { parseTransferRecord } from "./transfer/parse.js";
+export { KeyHistory } from "./verify/keyhistory.js";
 export {
   AddRejectedError,
   ClientTooOldError,
@@ -57,7 +59,13 @@ export type { Time } from "./base/time.js";
 export type { Batch, Entry, Guarantee, Version } from "./entry.js";
 export type { SubjectRecordsOptions, SubjectSearchOptions } from "./records.js";
 export type { StatementLine, StatementOptions } from "./statement.js";
-export type { Evidence, EvidenceClaim, IndexClaim } from "./evidence/evidence.js";
+export type {
+  Evidence,
+  EvidenceBalance,
+  EvidenceClaim,
+  EvidenceSum,
+  IndexClaim,
+} from "./evidence/evidence.js";
 export type { Expiry, ExpiryOptions, ExpiryPreview, TenantExpiry } from "./expiry.js";
 export type { AccessKeySource } from "./http/credentials.js";
 export type { Fetch } from "./http/fetch.js";
@@ -121,6 +129,7 @@ export type { Transfer, TransferAdd, TransferOptions } from "./transfer/request.
 export type { TransferResult } from "./transfer/result.js";
 export type { Confirmation } from "./verify/audit.js";
 export type { IndexCoverage, IndexField } from "./verify/definition.js";
+export type { Signer } from "./verify/keyhistory.js";
 export type { PathStep } from "./verify/merkle.js";
 export type { Checkpoint, VerifierKeySource, VerifierKeys } from "./verify/note.js";
 export type { Op } from "./verify/record.js";

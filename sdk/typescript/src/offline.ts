@@ -1,5 +1,5 @@
-// Checks saved proofs. Nothing here performs I/O, so it cannot follow a key rotation: pass the
-// verifier key that was current when the proof was made.
+// Checks saved proofs. Nothing here performs I/O, so it follows only the key rotations in a proof's
+// own chain. For other proofs, pass the verifier key that was current when the proof was made.
 
 import { type Bytes, type Data, decodeFile, toByteString, toBytes } from "./base/bytes.js";
 import { type Bounds, rangeOf, toKey } from "./base/keyrange.js";

@@ -7,7 +7,7 @@ import { ProvenEntry } from "../offline.js";
 import type { Confirmation } from "../verify/audit.js";
 import type { Claim } from "../verify/claim.js";
 import type { IndexCoverage, IndexField } from "../verify/definition.js";
-import { type Signed, cosignersOf, fingerprintOf } from "../verify/document.js";
+import { type Row, type Signed, cosignersOf, fingerprintOf } from "../verify/document.js";
 import { markExpired } from "../verify/expiredrows.js";
 import {
   type Checkpoint,
@@ -18,6 +18,9 @@ import {
 } from "../verify/note.js";
 import { isOnlyErasedRecorded } from "../verify/onlyerased.js";
 import type { QueryAnswer } from "../verify/query.js";
+import { withAmounts } from "./amounts.js";
+import { toItem } from "./fields.js";
+import { addUp } from "./totals.js";
 
 /** The keys and the period for which evidence is complete. A key is text if it is UTF-8. */
 export interface EvidenceClaim {
@@ -61,6 +64,23 @@ export interface IndexClaim extends Partial<Record<RangeOnly, never>> {
   coverage: IndexCoverage;
 }
 
+/** The exact total of a JSON field. */
+export interface EvidenceSum {
+  path: string;
+  /** A decimal number, such as "-12.50". */
+  sum: string;
+  /** The number of records that have a number at the path. If it is 0, the path may be wrong. */
+  count: number;
+}
+
+/** A record that is a balance. */
+export interface EvidenceBalance {
+  seq: bigint;
+  balance: bigint;
+  /** The change from the preceding version, if the file proves which version that is. */
+  amount?: bigint;
+}
+
 /** A verified evidence file. That of a query has `index` in its claim. */
 export interface Evidence<Kind = EvidenceClaim | IndexClaim> {
   /** Names the claim and its checkpoint. It is not a signature. */
@@ -83,6 +103,10 @@ export interface Evidence<Kind = EvidenceClaim | IndexClaim> {
   otherRows: number;
   /** The JSON fields that the page adds up. It is undefined in the form with neighbors. */
   totals?: string[];
+  /** The sum of each of `totals`. */
+  sums: EvidenceSum[];
+  /** The records that are balances, in the order of `records`. */
+  balances: EvidenceBalance[];
   /** Set if the given auditor has confirmed the file. Otherwise only its issuer states it. */
   confirmed?: Confirmation;
   /** The JSON form of the file. */
@@ -100,7 +124,7 @@ export function fingerprint(key: Data): string {
 export async function toEvidence<Kind>(
   json: string,
   claim: Kind,
-  statement: Signed & { otherRows?: number },
+  statement: Signed & { otherRows?: number; claim?: Claim },
   trusted: readonly string[],
 ): Promise<Evidence<Kind>> {
   const { id, checkpoint, namedKey, rows, neighborKeys, otherRecords, otherRows = 0 } = statement;
@@ -123,8 +147,24 @@ export async function toEvidence<Kind>(
     otherRecords,
     otherRows,
     totals: statement.totals,
+    sums: sumsOf(rows, statement.totals),
+    balances: balancesOf(rows, statement.claim),
     json,
   };
+}
+
+function sumsOf(rows: Row[], paths: string[] = []): EvidenceSum[] {
+  const items = paths.length > 0 ? rows.map(toItem) : [];
+  return paths.map((path) => {
+    const { sum, added } = addUp(items, path);
+    return { path, sum, count: added };
+  });
+}
+
+function balancesOf(rows: Row[], claim?: Claim): EvidenceBalance[] {
+  return withAmounts(rows, claim).flatMap(({ record, balance, amount }) =>
+    balance === undefined ? [] : [{ seq: record.seq, balance, amount }],
+  );
 }
 
 export function toRangeClaim(claim: Claim): EvidenceClaim {

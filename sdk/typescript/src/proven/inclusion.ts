@@ -5,7 +5,7 @@ import { isDotSegment, keyPath, withQuery } from "../http/url.js";
 import { ProvenEntry } from "../offline.js";
 import type { PathInput } from "../trace.js";
 import { type SubjectClaim, envelopeOf } from "../verify/envelope.js";
-import { type Included, formatPortable, verifyInclusion } from "../verify/inclusion.js";
+import { type Included, verifyInclusion } from "../verify/inclusion.js";
 import type { Checkpoint } from "../verify/note.js";
 import { type LedgerRecord, verifyPlaintext } from "../verify/record.js";
 import { returnIfErased } from "./erasures.js";
@@ -49,7 +49,7 @@ export async function proveInclusion(
   return {
     entry: new ProvenEntry(record, value, subject),
     checkpoint: { ...checkpoint },
-    proof: formatPortable(included),
+    proof: await prover.trust.chains.formatProof(included, context),
     path: {
       value: envelope ? undefined : value,
       record: fromByteString(data),

@@ -37,6 +37,7 @@ import type { TrustState } from "../verify/state.js";
 import type { StateProof } from "../verify/stateproof/codec.js";
 import { inOrder, isNewer } from "./acceptance.js";
 import { CURRENT, PUBLISHED, checkCovered, fetchCheckpoint } from "./checkpoints.js";
+import { KeyChains } from "./keychains.js";
 import { type Hint, canLink, verifyAcrossOrigins, verifySameTree } from "./lineage.js";
 import { isPutBack, judgeStoredPin } from "./reread.js";
 import { RetiredSignerError, ignoreIfRetired, repeatIfRetired } from "./retired.js";
@@ -57,6 +58,7 @@ const COSIGN_INTERVAL_MS = 250;
  */
 export class Trust {
   pin?: Checkpoint;
+  readonly chains: KeyChains;
   /** Increases whenever the pin is replaced by one that is not proven to be consistent with it. */
   era = 0;
   /** The user has accepted the loss of any entries that precede these origins. */
@@ -77,6 +79,7 @@ export class Trust {
     private readonly policy?: Policy,
     private readonly source?: VerifierKeySource,
   ) {
+    this.chains = new KeyChains(transport);
     this.mutex = new Mutex(transport.notifier);
     this.signers = new Signers(transport, given, () => this.accepted.clear());
     this.stored = store && new StoredTrust(store);

@@ -13,7 +13,7 @@ import type { Context } from "../http/transport.js";
 import type { ValueUpload } from "../http/upload.js";
 import { type Operation, hasCondition, isEncrypted } from "../operation.js";
 import { envelopeOf } from "../verify/envelope.js";
-import { formatPortable, verifyPortable } from "../verify/inclusion.js";
+import { verifyPortable } from "../verify/inclusion.js";
 import type { Claim, Send, WriteKey } from "../writes.js";
 import { type Digest, expectedLeaf, isCommitted, proveAppended } from "./appended.js";
 import { type AttachedProofs, chooseForConditions, requestProofs } from "./attached.js";
@@ -314,7 +314,7 @@ async function fetchPortable(
   context: Context,
 ) {
   const included = await fetchInclusion(prover, key, claim.seq, context);
-  claim.proof = formatPortable(included);
+  claim.proof = await prover.trust.chains.formatProof(included, context);
   return included.record;
 }
 

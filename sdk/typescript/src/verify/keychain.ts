@@ -50,7 +50,19 @@ export async function keysForFile(checkpoint: Checkpoint, given: readonly string
 
 /** Returns the keys that a checkpoint's chain lists. Listing a key proves nothing. */
 export function chainKeysOf(checkpoint: Checkpoint): string[] {
-  return chainOf(checkpoint).flatMap((change) => change.match(/(?<=\nkey )\S+/g) ?? []);
+  return keysIn(chainOf(checkpoint));
+}
+
+/** Returns the keys that unverified key changes list. */
+export function keysIn(changes: readonly string[]): string[] {
+  return changes.flatMap((change) => change.match(/(?<=\nkey )\S+/g) ?? []);
+}
+
+/** Returns the line that appends the key chain to a checkpoint, or "" if it needs none. */
+export function chainLine({ origin, note }: Checkpoint, changes: string[]): string {
+  const chain = selectChain(note, changes);
+  if (chain.length === 0) return "";
+  return `— ${origin} ${btoa(toByteString(ID + chain.join(SEPARATOR)))}\n`;
 }
 
 /**
@@ -61,11 +73,10 @@ export function embedChain<File extends { json: string; checkpoint: Checkpoint }
   file: File,
   changes: string[],
 ): File {
-  const { origin, note } = file.checkpoint;
-  const chain = selectChain(note, changes);
+  const { note } = file.checkpoint;
+  const line = chainLine(file.checkpoint, changes);
   const end = note.slice(note.lastIndexOf(" ") + 1, -1) + "\\n";
-  if (chain.length === 0 || !file.json.includes(end + '"')) return file;
-  const line = `— ${origin} ${btoa(toByteString(ID + chain.join(SEPARATOR)))}\n`;
+  if (!line || !file.json.includes(end + '"')) return file;
   const json = file.json.replace(end + '"', () => end + JSON.stringify(line).slice(1));
   return { ...file, json, checkpoint: { ...file.checkpoint, note: note + line } };
 }

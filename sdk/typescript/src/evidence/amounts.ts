@@ -1,8 +1,8 @@
 // Finds the balances among the records, and the amounts by which they changed.
 
-import { BALANCE_TYPE, balanceOf } from "../src/balance.js";
-import type { ByteString } from "../src/base/bytes.js";
-import type { Claim } from "../src/verify/claim.js";
+import { BALANCE_TYPE, balanceOf } from "../balance.js";
+import type { ByteString } from "../base/bytes.js";
+import type { Claim } from "../verify/claim.js";
 import type { Item } from "./fields.js";
 
 /** Removes the commitment from the content type of a balance. */
