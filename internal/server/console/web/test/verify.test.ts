@@ -287,7 +287,7 @@ test("the pin follows a key rotation", async () => {
   await new Client(rotating.url).put("after", "rotation");
   await page.reload();
   await seeText(page, "The proof holds");
-  await seeText(page, "endorsed a successor");
+  await seeText(page, "The pinned key is retired");
   expect(await mainText(page)).toContain(grouped(key));
   expect(await page.getByRole("alert").count()).toBe(0);
   await checkView(page, "verify");

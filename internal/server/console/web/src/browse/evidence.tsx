@@ -5,6 +5,7 @@ import { embedDocument } from "../../../../../../sdk/typescript/src/evidence/emb
 import { Button, Checkbox, Dialog, Field, Notice, useAction } from "../ui/index.js";
 import { Claim, Disclosure, describeKeys } from "../verify/claim.js";
 import { useLedger } from "../verify/ledger.js";
+import { Shortfalls } from "../verify/shortfalls.js";
 import { Failure } from "../verify/verdict.js";
 import { afterKey } from "./keys.js";
 import { optionsOf } from "./matches.js";
@@ -179,6 +180,7 @@ function SaveDialog(props: Made & { subject: string; onClose(): void }) {
   const name = `${props.subject}-evidence`;
   return (
     <Dialog title="Save the evidence" onClose={onClose}>
+      <Shortfalls evidence={evidence} />
       <Claim evidence={evidence} />
       {isShortened && (
         <Notice tone="warning" title="The period was shortened">

@@ -1,19 +1,21 @@
 // Describes verified evidence.
 
-import type { Bounds, Data, Evidence, EvidenceClaim, IndexClaim } from "scribe-ledger";
+import type { Bounds, Data, Evidence, EvidenceClaim, EvidenceSum, IndexClaim } from "scribe-ledger";
 import { afterKey, encodeText, isSameKey } from "../browse/keys.js";
 import { Facts, Notice, UserText, formatCount, plural } from "../ui/index.js";
 import { Fingerprint } from "./verdict.js";
 import { describeOmissions } from "./coverage.js";
 
 export function Claim({ evidence }: { evidence: Evidence }) {
-  const { claim, records, checkpoint, cosigners } = evidence;
+  const { claim, records, sums, checkpoint, cosigners } = evidence;
   return (
     <div class="claim">
       <Facts
         facts={{
           ...("index" in claim ? queryFacts(claim) : rangeFacts(claim)),
-          Records: `${formatCount(records.length)}: ${describeContent(claim)}, ${claim.values ? "with" : "without"} values`,
+          Records: `${formatCount(records.length)}: ${describeContent(claim)}, ${claim.values ? "with" : "without"} values${describeErasures(evidence)}`,
+          Totals:
+            sums.length > 0 ? sums.map((sum) => <Total {...sum} of={records.length} />) : undefined,
           Checkpoint: (
             <>
               {plural(checkpoint.size, "entry", "entries")} of <UserText text={checkpoint.origin} />
@@ -31,6 +33,27 @@ export function Claim({ evidence }: { evidence: Evidence }) {
       />
     </div>
   );
+}
+
+function Total({ path, sum, count, of }: EvidenceSum & { of: number }) {
+  return (
+    <div class="total">
+      <code>
+        <UserText text={path} />
+      </code>{" "}
+      = <strong>{sum}</strong>, from {formatCount(count)} of {plural(of, "record")}
+    </div>
+  );
+}
+
+function describeErasures({ records }: Evidence): string {
+  const expired = records.filter((record) => record.expired).length;
+  const erased = records.filter((record) => record.erased && !record.expired).length;
+  const parts = [
+    erased > 0 && `${formatCount(erased)} proven to be erased`,
+    expired > 0 && `${formatCount(expired)} proven to have expired`,
+  ].filter(Boolean);
+  return parts.length > 0 ? ` except for ${parts.join(" and ")}` : "";
 }
 
 function rangeFacts(claim: EvidenceClaim) {

@@ -1,36 +1,28 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import {
   type ErasureReceipt,
-  type ProvenEntry,
+  InconclusiveError,
   UnknownKeyError,
   VerificationError,
 } from "scribe-ledger";
-import { Name, SubjectBadge, Writer } from "../browse/cells.js";
-import { previewText } from "../browse/formats.js";
-import { Viewer } from "../browse/viewer.js";
 import { useLoad } from "../load.js";
 import {
-  Badge,
   Button,
-  Bytes,
   Card,
-  type Column,
-  Dialog,
   Facts,
   Field,
   Icon,
   Loading,
   Notice,
-  Table,
   Time,
   UserText,
   plural,
-  usePaging,
 } from "../ui/index.js";
 import { Claim } from "./claim.js";
-import { describeOmissions } from "./coverage.js";
 import { type CheckedFile, checkFile } from "./files.js";
+import { FileVerdict } from "./fileverdict.js";
 import type { Pin } from "./pin.js";
+import { Records } from "./records.js";
 import { describeFailure } from "./verdict.js";
 
 interface Props {
@@ -38,11 +30,6 @@ interface Props {
   file: File | undefined;
   setFile(file?: File): void;
 }
-
-const SUBJECT_COLUMN: Column<ProvenEntry> = {
-  title: "Subject",
-  cell: ({ subject, subjectId }) => <UserText text={subject ?? subjectId ?? ""} />,
-};
 
 export function DropZone({ pin, file, setFile }: Props) {
   const input = useRef<HTMLInputElement>(null);
@@ -100,7 +87,7 @@ export function DropZone({ pin, file, setFile }: Props) {
         <Notice
           tone="danger"
           title={
-            error instanceof UnknownKeyError
+            error instanceof UnknownKeyError || error instanceof InconclusiveError
               ? "Not verified"
               : error instanceof VerificationError
                 ? "Rejected"
@@ -140,61 +127,10 @@ function useDrop(onFile: (file: File) => void): boolean {
 }
 
 function Result({ checked }: { checked: CheckedFile }) {
-  const { signer, records, checkpoint, evidence, receipt } = checked;
-  const query = evidence && "index" in evidence.claim ? evidence.claim : undefined;
-  const omissions = query ? describeOmissions(query.coverage) : "";
-  const completeness = omissions
-    ? `. ${omissions}`
-    : `, and complete for ${query ? "the query" : "the keys and the period"} below.`;
-  const mayOmitReadable = !!omissions && !query?.coverage.onlyErased;
-  const confirmed = evidence?.confirmed;
-  const claim = receipt
-    ? `The ledger has recorded this ${receipt.expired ? "expiry of older values" : "erasure"}. The receipt does not prove that nobody kept a copy.`
-    : "The entry is in the ledger. The file does not prove that it is the newest version.";
-  const isNotErasure = !!receipt && (receipt.expired || !receipt.complete);
+  const { records, checkpoint, evidence, receipt } = checked;
   return (
     <>
-      {isNotErasure && (
-        <Notice tone="warning" title="Not the receipt of a complete erasure">
-          {receipt.expired
-            ? "An expiry leaves the person's newer values readable."
-            : "The subject's keys are not destroyed yet."}
-        </Notice>
-      )}
-      {evidence && (
-        <Notice
-          tone={confirmed && !mayOmitReadable && signer === "pinned" ? "ok" : "warning"}
-          title={
-            confirmed
-              ? `Confirmed by auditor ${confirmed.auditor}`
-              : "Stated by the issuer, not yet audited"
-          }
-        >
-          {signer === "pinned" && "The proofs hold, and the file is signed by the pinned key. "}
-          {confirmed
-            ? `The records are unaltered${completeness}`
-            : `A confirmation counts only with its auditor's key in the field above. ${omissions}`}
-        </Notice>
-      )}
-      {signer === "pinned" ? (
-        !evidence && (
-          <Notice
-            tone={isNotErasure ? "info" : "ok"}
-            title="Verified, and signed by the pinned key"
-          >
-            {claim}
-          </Notice>
-        )
-      ) : signer === "retired" ? (
-        <Notice tone="warning" title="Signed by the pinned key, which has since been retired">
-          The proofs hold. Rely on them only if you received the file before the key was retired.
-        </Notice>
-      ) : (
-        <Notice tone="warning" title="Not signed by the pinned key">
-          The proofs hold under the key in the file, but anyone can make such a file with a key of
-          their own. Rely on it only if the fingerprint below matches one that you got elsewhere.
-        </Notice>
-      )}
+      <FileVerdict checked={checked} />
       {evidence ? (
         <Claim evidence={evidence} />
       ) : (
@@ -213,7 +149,7 @@ function Result({ checked }: { checked: CheckedFile }) {
           />
         </div>
       )}
-      {records.length > 0 && <Records records={records} />}
+      {records.length > 0 && <Records records={records} balances={evidence?.balances} />}
     </>
   );
 }
@@ -234,47 +170,4 @@ function factsOf(receipt: ErasureReceipt) {
       </>
     ),
   };
-}
-
-function Records({ records }: { records: ProvenEntry[] }) {
-  const { rows, controls } = usePaging(records);
-  const [opened, setOpened] = useState<ProvenEntry>();
-  const columns: Column<ProvenEntry>[] = [
-    { title: "Key", cell: (row) => <Name name={row.keyBytes} /> },
-    {
-      title: "Value",
-      cell: (row) =>
-        row.op === "delete" ? (
-          <Badge tone="danger">Deleted</Badge>
-        ) : row.erased ? (
-          <SubjectBadge row={row} />
-        ) : row.value ? (
-          <button type="button" class="preview mono" onClick={() => setOpened(row)}>
-            <UserText text={previewText(row.value.subarray(0, 2048))?.trim() || "Show the value"} />
-          </button>
-        ) : (
-          <span class="muted">Not in the file</span>
-        ),
-    },
-    ...(records.some((row) => row.subjectId) ? [SUBJECT_COLUMN] : []),
-    { title: "Size", kind: "number", optional: true, cell: (row) => <Bytes value={row.size} /> },
-    { title: "Writer", cell: (row) => <Writer row={row} /> },
-    { title: "Written", cell: (row) => <Time value={row.time} /> },
-    { title: "Seq", kind: "number", cell: (row) => String(row.seq) },
-  ];
-
-  return (
-    <>
-      <Table label="Records" columns={columns} rows={rows} rowKey={(row) => String(row.seq)} />
-      {controls}
-      {opened?.value && (
-        <Dialog title={<UserText text={opened.keyBytes} />} onClose={() => setOpened(undefined)}>
-          <Viewer name={opened.keyBytes} bytes={opened.value} />
-          <div class="row end">
-            <Button onClick={() => setOpened(undefined)}>Close</Button>
-          </div>
-        </Dialog>
-      )}
-    </>
-  );
 }

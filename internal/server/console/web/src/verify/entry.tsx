@@ -1,5 +1,5 @@
 import { useEffect, useState } from "preact/hooks";
-import type { Inclusion } from "scribe-ledger";
+import { type Inclusion, checkProof } from "scribe-ledger";
 import { decodeText } from "../browse/formats.js";
 import { parseKeyParam } from "../browse/keys.js";
 import { listVersions } from "../browse/listing.js";
@@ -9,8 +9,9 @@ import { fileName, saveFile } from "../browse/save.js";
 import { MAX_AUTOMATIC_BYTES, loadValue, loadVersion } from "../browse/value.js";
 import { navigate, useRoute } from "../router.js";
 import { Button, Card, EmptyState, Field, Loading } from "../ui/index.js";
+import { SIGNER_NAMES, loadKeyHistory } from "./keys.js";
 import { type Ledger, useRead } from "./ledger.js";
-import { ProofPath } from "./path.js";
+import { ProofPath, type SignedInclusion } from "./path.js";
 import { Failure } from "./verdict.js";
 
 /** Draws the proof of the entry that the route names, or else of the ledger's first key. */
@@ -73,7 +74,7 @@ async function loadProof(
   ledger: Ledger,
   params: URLSearchParams,
   signal: AbortSignal,
-): Promise<Inclusion | null> {
+): Promise<SignedInclusion | null> {
   const [named, seq] = [parseKeyParam(params, "key"), params.get("seq")];
   const first = () => collect(ledger.plain.range({ limit: 1, keysOnly: true, signal }));
   const key = named.length > 0 ? named : (await first()).at(0)?.keyBytes;
@@ -93,5 +94,10 @@ async function loadProof(
   const isPlain = row.op === "put" && !row.subjectId;
   const hasValue = ledger.mayReadValues && isPlain && row.size <= MAX_AUTOMATIC_BYTES;
   const value = hasValue ? (await loadValue(ledger, row, signal)).value : undefined;
-  return ledger.verified.prove(key, row.seq, { value, signal });
+  const inclusion = await ledger.verified.prove(key, row.seq, { value, signal });
+
+  const history = await loadKeyHistory(ledger.pin);
+  const { signer } = await history.check((keys) => checkProof(inclusion.proof, keys));
+  const keys = [...history.valid, ...history.retired];
+  return { ...inclusion, keys, signedBy: SIGNER_NAMES[signer] };
 }

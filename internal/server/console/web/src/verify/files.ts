@@ -5,18 +5,21 @@ import {
   type ErasureReceipt,
   NotErasedError,
   type Evidence,
+  type KeyHistory,
   type ProvenEntry,
+  type Signer,
   checkErasureReceipt,
   checkProof,
 } from "scribe-ledger";
-import { type Pin, trustedKeys } from "./pin.js";
+import { loadKeyHistory } from "./keys.js";
+import type { Pin } from "./pin.js";
 import { checkEvidence, evidenceKey } from "./template.js";
 
 const MAX_FILE_BYTES = 256 << 20;
 
 export type CheckedFile = {
-  /** Who signed: a trusted key, the pinned key after its retirement, or the key in the file. */
-  signer: "pinned" | "retired" | "unknown";
+  /** Is "unknown" if the file is valid only under the key that it names. */
+  signer: Signer | "unknown";
   records: ProvenEntry[];
   checkpoint: Checkpoint;
   /** A proof of one entry has neither of these. */
@@ -31,40 +34,36 @@ export async function checkFile(
 ): Promise<CheckedFile> {
   if (file.size > MAX_FILE_BYTES) throw new Error("the file is larger than 256 MiB");
   const bytes = new Uint8Array(await file.arrayBuffer());
-  const trusted = pin ? trustedKeys(pin) : [];
-  const retired = pin && !trusted.includes(pin.key) ? [pin.key] : [];
-
+  const history = pin && (await loadKeyHistory(pin));
   const isProof = printableHead(bytes, 64).startsWith("c2sp.org/tlog-proof");
-  if (isProof || isReceipt(bytes)) {
-    const reason = isProof
-      ? "a .tlog-proof file does not contain its key"
-      : "a receipt is checked only against the pinned key";
-    if (!pin) throw new Error(`${reason}; pin the key first`);
-    const check = async (signer: CheckedFile["signer"], keys: string[]): Promise<CheckedFile> => {
-      if (!isProof) {
-        const receipt = await checkErasureReceipt(bytes, keys).catch(takeReceipt);
-        return { signer, records: [], checkpoint: receipt.checkpoint, receipt };
-      }
-      const { entry, checkpoint } = await checkProof(bytes, keys);
-      return { signer, records: [entry], checkpoint };
-    };
-    return check("pinned", trusted).catch((error: unknown) => {
-      if (retired.length === 0) throw error;
-      return check("retired", retired);
-    });
-  }
+  if (!isProof && !isReceipt(bytes)) return checkEvidenceFile(bytes, history, auditor);
 
-  const named = evidenceKey(bytes);
-  const check = async (signer: CheckedFile["signer"], keys: string[]) => {
-    // The verdict warns if the file may omit documents.
-    const evidence = await checkEvidence(bytes, keys, { auditor, allowIncomplete: true });
-    return { signer, records: evidence.records, checkpoint: evidence.checkpoint, evidence };
-  };
-  if (trusted.includes(named)) return check("pinned", trusted);
-  // During a rotation, a trusted key may have signed beside the one that the file names.
-  return check("pinned", trusted).catch(() =>
-    check(retired.includes(named) ? "retired" : "unknown", [named]),
+  if (!history) throw new Error("a proof or a receipt needs the ledger's key; pin the key first");
+  if (isProof) {
+    const { file: proof, signer } = await history.check((keys) => checkProof(bytes, keys));
+    return { signer, records: [proof.entry], checkpoint: proof.checkpoint };
+  }
+  const { file: receipt, signer } = await history.check((keys) =>
+    checkErasureReceipt(bytes, keys).catch(takeReceipt),
   );
+  return { signer, records: [], checkpoint: receipt.checkpoint, receipt };
+}
+
+async function checkEvidenceFile(
+  bytes: Uint8Array,
+  history?: KeyHistory,
+  auditor?: string,
+): Promise<CheckedFile> {
+  // The verdict warns if the file may omit documents.
+  const check = (keys: string[]) => checkEvidence(bytes, keys, { auditor, allowIncomplete: true });
+  const named = evidenceKey(bytes);
+  const known = await history?.check(check, named).catch((error: unknown) => {
+    // Only a file that claims no key of this ledger gets a second check, with its own key.
+    if ([...history.valid, ...history.retired].includes(named)) throw error;
+  });
+  const evidence = known?.file ?? (await check([named]));
+  const { records, checkpoint } = evidence;
+  return { signer: known?.signer ?? "unknown", records, checkpoint, evidence };
 }
 
 /** Returns the receipt of an expiry or a pending erasure, which the page shows with a warning. */

@@ -5,7 +5,7 @@ import { ENDPOINT } from "../api.js";
 import { type Loaded, useLoad } from "../load.js";
 import { useSession } from "../session.js";
 import { Button, Loading, Notice } from "../ui/index.js";
-import { type Pin, ensurePin, trustStore } from "./pin.js";
+import { type Pin, trustStore, usePin } from "./pin.js";
 import { Failure } from "./verdict.js";
 
 /** The SDK clients of a session. Only results of `verified` may be shown as verified. */
@@ -29,7 +29,7 @@ const LedgerContext = createContext<Ledger | undefined>(undefined);
 export function LedgerProvider({ children }: { children: ComponentChildren }) {
   const { fetch, may } = useSession();
   const [isSigned, setIsSigned] = useState(true);
-  const { value: pin, error, reload } = useLoad(ensurePin, []);
+  const { value: pin, error, reload } = usePin();
   const ledger = useMemo((): Ledger | undefined => {
     if (!pin) return undefined;
     const hintListeners: Ledger["hintListeners"] = new Set();

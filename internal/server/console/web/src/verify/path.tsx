@@ -4,8 +4,6 @@ import type { Inclusion } from "scribe-ledger";
 import { decodeText, looksBinary, toHex } from "../browse/formats.js";
 import { linkTo } from "../browse/query.js";
 import { Badge, Button, Field, Loading, Notice, UserText, plural } from "../ui/index.js";
-import { useLedger } from "./ledger.js";
-import { trustedKeys } from "./pin.js";
 import { type Change, type Outcome, type Part, evaluate, partsOf } from "./tamper.js";
 import { Failure } from "./verdict.js";
 
@@ -14,9 +12,16 @@ const HASH_BYTES = 5;
 const PART_BYTES = 16;
 const TEXT_BYTES = 48;
 
+export interface SignedInclusion extends Inclusion {
+  /** The ledger's keys, of which one has signed the checkpoint. */
+  keys: string[];
+  /** Names that key for the user. */
+  signedBy: string;
+}
+
 /** Draws a proof from the value to the signature, and lets the user change one byte of it. */
-export function ProofPath({ proof }: { proof: Inclusion }) {
-  const { pin } = useLedger();
+export function ProofPath({ proof }: { proof: SignedInclusion }) {
+  const { keys, signedBy } = proof;
   const [choice, setChoice] = useState<Change>({ part: partsOf(proof)[0], offset: 0 });
   const [change, setChange] = useState<Change>();
   // The previous drawing stays until the next is ready, so that its buttons keep the focus.
@@ -24,7 +29,6 @@ export function ProofPath({ proof }: { proof: Inclusion }) {
   const [error, setError] = useState<unknown>();
   useEffect(() => {
     let isCurrent = true;
-    const keys = trustedKeys(pin);
     Promise.all([shown?.genuine ?? evaluate(proof, keys), evaluate(proof, keys, change)]).then(
       ([genuine, outcome]) => isCurrent && setShown({ genuine, outcome, change }),
       setError,
@@ -72,7 +76,7 @@ export function ProofPath({ proof }: { proof: Inclusion }) {
             <UserText text={key} />
           </a>
         </h3>
-        <Summary outcome={outcome} change={shown.change} />
+        <Summary outcome={outcome} change={shown.change} signedBy={signedBy} />
         <form class="tamper" onSubmit={apply}>
           <Field label="Part">
             <select
@@ -133,13 +137,14 @@ export function ProofPath({ proof }: { proof: Inclusion }) {
         />
         <Step>{given("root", PART_BYTES)}</Step>
         <Step>{given("signature", PART_BYTES)}</Step>
-        <Check holds={isSigned} good="Signed by the pinned key" bad="The signature is invalid" />
+        <Check holds={isSigned} good={`Signed by ${signedBy}`} bad="The signature is invalid" />
       </ol>
     </div>
   );
 }
 
-function Summary({ outcome, change }: { outcome: Outcome; change?: Change }) {
+function Summary(props: { outcome: Outcome; change?: Change; signedBy: string }) {
+  const { outcome, change, signedBy } = props;
   const breaks = [
     !outcome.valueMatches && "The value's hash is not the one in the record.",
     !outcome.rootMatches && "The path leads to another root than the checkpoint's.",
@@ -149,7 +154,7 @@ function Summary({ outcome, change }: { outcome: Outcome; change?: Change }) {
     return (
       <Notice tone="ok" title="The proof holds">
         {outcome.path.valueHash ? "The value and its record lead" : "The record leads"} to a
-        checkpoint that the pinned key has signed.
+        checkpoint that is signed by {signedBy}.
       </Notice>
     );
   }

@@ -1,8 +1,10 @@
 // The verifier key that this browser trusts for the node's address. It is public, so unlike an
 // access key it is kept in localStorage, together with the SDK's trust state.
 
+import { useEffect, useState } from "preact/hooks";
 import { type TrustStore, fingerprint, setEd25519Fallback, trustStorage } from "scribe-ledger";
 import { ENDPOINT, fetchWithKey } from "../api.js";
+import { type Loaded, useLoad } from "../load.js";
 
 /** A key that was pinned, and how. */
 export interface Pin {
@@ -10,13 +12,6 @@ export interface Pin {
   /** False if the node supplied the key on first use. */
   isFromUser: boolean;
   since: string;
-}
-
-/** The part of the trust state that the console reads. */
-interface TrustState {
-  checkpoint: string;
-  keys: { key: string; until?: string }[];
-  given_keys: string[];
 }
 
 const PIN_ITEM = `scribe.pin ${ENDPOINT}`;
@@ -28,7 +23,25 @@ export const isPinLasting = canStore();
 
 const storage = isPinLasting ? localStorage : memoryStorage();
 
-export function loadPin(): Pin | undefined {
+/**
+ * Returns the pin, and follows changes that other tabs make. After a change or a `reload`, it has no
+ * value for a moment, so that nothing which the earlier key has verified stays on the page.
+ */
+export function usePin(): Loaded<Pin> {
+  const [changes, setChanges] = useState(0);
+  const reload = () => setChanges((n) => n + 1);
+  useEffect(() => {
+    const follow = ({ key }: StorageEvent) => {
+      const isCleared = key === null;
+      if (isCleared || key === PIN_ITEM) reload();
+    };
+    addEventListener("storage", follow);
+    return () => removeEventListener("storage", follow);
+  }, []);
+  return { ...useLoad(ensurePin, [changes]), reload };
+}
+
+function loadPin(): Pin | undefined {
   const text = storage.getItem(PIN_ITEM);
   if (text === null) return undefined;
   try {
@@ -41,7 +54,7 @@ export function loadPin(): Pin | undefined {
 }
 
 /** Returns the pin. On first use, it pins the key that the node presents. */
-export async function ensurePin(signal: AbortSignal): Promise<Pin> {
+async function ensurePin(signal: AbortSignal): Promise<Pin> {
   const pin = loadPin();
   if (pin) return pin;
   const [key] = await fetchNodeKeys(signal);
@@ -67,20 +80,6 @@ export function trustStore(pin: Pin): TrustStore {
   return trustStorage(storage, trustItem(pin));
 }
 
-/** Returns the keys that are trusted now: the pinned key, or the successors that it endorsed. */
-export function trustedKeys(pin: Pin): string[] {
-  const state = loadState(pin);
-  if (state?.given_keys.join() !== pin.key) return [pin.key];
-  const valid = state.keys.filter(({ until }) => !until || Date.now() < Date.parse(until));
-  return valid.map(({ key }) => key);
-}
-
-/** Returns the number of entries in the newest checkpoint that this browser has accepted. */
-export function rememberedSize(pin: Pin): bigint | undefined {
-  const size = /^.+\n(\d+)\n/.exec(loadState(pin)?.checkpoint ?? "")?.[1];
-  return size === undefined ? undefined : BigInt(size);
-}
-
 /** Returns the keys that the node claims to sign with, newest first. It needs no credentials. */
 export async function fetchNodeKeys(signal: AbortSignal): Promise<string[]> {
   const response = await fetchWithKey()(`${ENDPOINT}/checkpoint/key`, { signal });
@@ -90,15 +89,6 @@ export async function fetchNodeKeys(signal: AbortSignal): Promise<string[]> {
 
 function trustItem({ key }: Pin): string {
   return `scribe.trust ${key.split("+")[0]}`;
-}
-
-function loadState(pin: Pin): TrustState | undefined {
-  try {
-    const state = JSON.parse(storage.getItem(trustItem(pin)) ?? "") as Partial<TrustState>;
-    return { checkpoint: "", keys: [], given_keys: [], ...state };
-  } catch {
-    return undefined; // The SDK reports a corrupt state on the next read.
-  }
 }
 
 function canStore(): boolean {

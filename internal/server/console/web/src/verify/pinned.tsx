@@ -1,5 +1,5 @@
-import { useState } from "preact/hooks";
-import { fingerprint } from "scribe-ledger";
+import { useEffect, useState } from "preact/hooks";
+import { type KeyHistory, fingerprint } from "scribe-ledger";
 import { type Loaded, useLoad } from "../load.js";
 import {
   Badge,
@@ -15,19 +15,12 @@ import {
   Time,
   plural,
 } from "../ui/index.js";
-import {
-  type Pin,
-  fetchNodeKeys,
-  forgetPin,
-  isPinLasting,
-  rememberedSize,
-  savePin,
-  trustedKeys,
-} from "./pin.js";
+import { loadKeyHistory } from "./keys.js";
+import { type Pin, fetchNodeKeys, forgetPin, isPinLasting, savePin } from "./pin.js";
 import { Fingerprint } from "./verdict.js";
 
-/** Shows the pinned key, and lets the user replace or forget it. */
-export function PinnedKey({ pin: loaded, onChange }: { pin: Loaded<Pin>; onChange(): void }) {
+/** Shows the pinned key, and lets the user replace or forget it. `checks` counts the page's reads. */
+export function PinnedKey({ pin: loaded, checks }: { pin: Loaded<Pin>; checks: number }) {
   const { value: pin, error, reload } = loaded;
   const [dialog, setDialog] = useState<"replace" | "forget">();
   const close = () => setDialog(undefined);
@@ -46,8 +39,8 @@ export function PinnedKey({ pin: loaded, onChange }: { pin: Loaded<Pin>; onChang
     >
       {error !== undefined && <ErrorState title="No key is pinned" error={error} retry={reload} />}
       {!pin && !error && <Loading />}
-      {pin && <Details pin={pin} />}
-      {dialog === "replace" && <ReplaceDialog onChange={onChange} onClose={close} />}
+      {pin && <Details pin={pin} checks={checks} />}
+      {dialog === "replace" && <ReplaceDialog onChange={reload} onClose={close} />}
       {dialog === "forget" && pin && (
         <ConfirmDialog
           title="Forget the key and the checkpoint?"
@@ -56,7 +49,7 @@ export function PinnedKey({ pin: loaded, onChange }: { pin: Loaded<Pin>; onChang
           onConfirm={async () => {
             forgetPin(pin);
             close();
-            onChange();
+            reload();
           }}
           onClose={close}
         >
@@ -70,17 +63,12 @@ export function PinnedKey({ pin: loaded, onChange }: { pin: Loaded<Pin>; onChang
   );
 }
 
-function Details({ pin }: { pin: Pin }) {
-  const trusted = trustedKeys(pin);
-  const successors = trusted.filter((key) => key !== pin.key);
-  const size = rememberedSize(pin);
-  const { value: other } = useLoad(
-    async (signal) => {
-      const keys = await fetchNodeKeys(signal);
-      return keys.some((key) => trusted.includes(key)) ? undefined : fingerprint(keys[0]);
-    },
-    [trusted.join()],
-  );
+function Details({ pin, checks }: { pin: Pin; checks: number }) {
+  const { value: history, error, reload } = useLoad(() => loadKeyHistory(pin), [pin]);
+  useEffect(() => {
+    if (checks > 0) reload();
+  }, [checks]);
+  const size = history?.checkpoint?.size;
   return (
     <>
       <div class="pinned">
@@ -100,27 +88,57 @@ function Details({ pin }: { pin: Pin }) {
             "This page load: storage is blocked"
           ),
           "Remembered checkpoint":
-            size === undefined ? "None yet" : plural(size, "entry", "entries"),
+            history && (size === undefined ? "None yet" : plural(size, "entry", "entries")),
           "Signatures checked by": isSecureContext ? "WebCrypto" : "A JavaScript library",
         }}
       />
-      {successors.map((key) => (
-        <Notice tone="info" title="The pinned key has endorsed a successor">
-          <Fingerprint digits={fingerprint(key)} />
+      {error !== undefined && <ErrorState title="Nothing can be verified" error={error} />}
+      {history && <Rotations pin={pin} history={history} />}
+      {!isSecureContext && (
+        <Notice tone="warning" title="This page came over plain HTTP">
+          It verifies every value, but anyone who can alter the traffic can also alter the page.
         </Notice>
-      ))}
+      )}
+    </>
+  );
+}
+
+/** Says which keys have replaced the pinned one, and warns if the node signs with none of them. */
+function Rotations({ pin, history: { valid, retired } }: { pin: Pin; history: KeyHistory }) {
+  const isRetired = retired.includes(pin.key);
+  const successors = valid.filter((key) => key !== pin.key);
+  const { value: other } = useLoad(
+    async (signal) => {
+      const keys = await fetchNodeKeys(signal);
+      return keys.some((key) => valid.includes(key)) ? undefined : fingerprint(keys[0]);
+    },
+    [valid.join()],
+  );
+  return (
+    <>
+      {successors.length > 0 && (
+        <Notice
+          tone={isRetired ? "warning" : "info"}
+          title={`The pinned key ${isRetired ? "is retired" : "has endorsed a successor"}`}
+        >
+          <p>
+            New proofs carry the chain of rotations, so the pinned key verifies them. The ledger now
+            signs with:
+          </p>
+          {successors.map((key) => (
+            <p>
+              <Fingerprint digits={fingerprint(key)} />
+            </p>
+          ))}
+        </Notice>
+      )}
       {other && (
         <Notice tone="danger" title="The node presents another key">
           <Fingerprint digits={other} />
           <p>
-            After a key rotation, the next read in Browse follows it. Otherwise this is another
-            ledger, and nothing from it will verify until you replace the pinned key.
+            No rotation leads from the pinned key to this one. Nothing from this node will verify
+            until you replace the pinned key.
           </p>
-        </Notice>
-      )}
-      {!isSecureContext && (
-        <Notice tone="warning" title="This page came over plain HTTP">
-          It verifies every value, but anyone who can alter the traffic can also alter the page.
         </Notice>
       )}
     </>
