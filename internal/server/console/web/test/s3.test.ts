@@ -31,9 +31,6 @@ test("values that are only on S3 are browsed, proven and erased", async () => {
   expect(segmentsIn(join(s3.dir, "tier"))).not.toEqual([]);
   expect(segmentsIn(ledger.dir)).toEqual([]);
   expect(readdirSync(join(s3.dir, "erasure"))).toContain("subjects");
-  // The restart empties the caches of blocks and of subject keys.
-  await ledger.kill();
-  await ledger.start();
 
   const page = await openAdmin();
   await go(page, "browse");
@@ -47,6 +44,10 @@ test("values that are only on S3 are browsed, proven and erased", async () => {
   const receipt = await download(button(page, "Download the receipt"));
   expect(await checkErasureReceipt(receipt.text, ledger.key)).toMatchObject({ subject: "ann" });
 
+  // A restart empties the caches of blocks and of subject keys. It follows the erasure, because a
+  // node that was killed waits for a lease before it changes the key store.
+  await ledger.kill();
+  await ledger.start();
   await go(page, "browse?key=ann");
   await seeText(page, "The signed ledger records the erasure");
   await go(page, "browse?prefix=bob");

@@ -69,7 +69,7 @@ export function EraseDialog({ label, target, onConfirm, onClose }: Props) {
         A backup keeps the keys until its next update, and can be used to read the values until
         then.
       </p>
-      <p>{ALWAYS_REMAINS} So do versions that were written without a subject.</p>
+      <p>Versions that were written without a subject cannot be erased. {ALWAYS_REMAINS}</p>
       {reach ? <ReachNotices reach={reach} /> : <Loading label="Checking who wrote the values" />}
       {needsStatement && (
         <label class="checkbox">

@@ -52,13 +52,12 @@ export function Subject({ target, onOpen }: Props) {
   const loaded = useLoad((signal) => describeSubject(session, target, signal), []);
   const { value, error, reload } = loaded;
   useReloadWhile(!!value && [value, ...(value.erased_namesakes ?? [])].some(isPending), loaded);
-  const onChange = useChanges(reload);
+  useChanges(reload);
   const [asking, ask] = useState<Question>();
   const [erasure, setErasure] = useState<Erasure>();
 
-  // A request that has failed may still have taken effect.
   const post = <T,>(action: string, body: object) =>
-    session.request<T>(`${SUBJECTS_PATH}/${action}`, { method: "POST", body }).finally(onChange);
+    session.request<T>(`${SUBJECTS_PATH}/${action}`, { method: "POST", body });
   const erase = (isOnePerson: boolean) =>
     post<Erasure>("erase", { ...target, all_prefixes: isOnePerson || undefined }).then(setErasure);
 
