@@ -60,9 +60,6 @@ type NewAccessKey struct {
 	// ReservedPrefix applies to a ledger's first access key. Only the ledger itself can write under
 	// this prefix. The default is scribe/audit/.
 	ReservedPrefix string
-	// ExtendTenant confirms that an existing Tenant permanently gains those Prefixes that it lacks.
-	// Without it, such an access key is rejected with CodeConfirmationRequired.
-	ExtendTenant bool
 }
 
 // A RotatedKey is an access key that has received a new secret.
@@ -119,8 +116,7 @@ func (c *Client) AddKey(ctx context.Context, k NewAccessKey) (AccessKey, error) 
 		AccessKey
 		Hash   *access.Hash `json:"secret_sha256,omitempty"`
 		Prefix string       `json:"reserved_prefix,omitempty"`
-		Extend bool         `json:"extend_tenant,omitempty"`
-	}{k.AccessKey, hash, k.ReservedPrefix, k.ExtendTenant}, &out)
+	}{k.AccessKey, hash, k.ReservedPrefix}, &out)
 	return out, err
 }
 

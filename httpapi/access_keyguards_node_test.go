@@ -16,22 +16,21 @@ func (c *caller) addUnchecked(k access.Key, then time.Time) {
 	testkit.NoError(c.t, c.node.ChangeKeys(c.t.Context(), "root", add))
 }
 
-func TestTenantGainsAPrefixOnlyIfConfirmed(t *testing.T) {
-	const add = `POST /v1/admin/keys {"name":"x",`
+func TestRequestCanKeepATenantFromGainingAPrefix(t *testing.T) {
+	const add = `POST /v1/admin/keys {"name":"x","extend_tenant":false,`
 	root := startNode(t).as("root", "admin", "")
 	root.want(201, `POST /v1/admin/tenants {"name":"acme"}`)
 	root.as("first", "writer", `,"tenant":"org","prefixes":["o/"]`)
 	root.as("part", "reader", `,"tenant":"acme","prefixes":["acme/a/"]`)
 
 	root.want(409, add+`"tenant":"acme","prefixes":["acme/","pay/"]}`).has("confirmation_required", "pay/").lacks("acme/")
-	root.want(409, add+`"tenant":"acme","prefixes":["ac"],"extend_tenant":false}`).has("confirmation_required")
+	root.want(409, add+`"tenant":"acme","prefixes":["ac"]}`).has("confirmation_required")
 	root.want(409, add+`"tenant":"org"}`).has("confirmation_required", "org/") // the default prefix
 	root.want(400, add+`"tenant":"acme","prefixes":["o/"]}`).has("overlaps")
 	root.want(200, "GET /v1/admin/tenants/acme").has(`"prefixes":["acme/"]`)
 
-	key := client.NewAccessKey{Name: "x", Tenant: "acme", Prefixes: []string{"pay/"}, ExtendTenant: true}
-	_, err := root.client().AddKey(t.Context(), key)
-	testkit.NoError(t, err)
+	root.want(201, add+`"tenant":"acme","prefixes":["acme/b/"]}`)
+	root.as("wide", "writer", `,"tenant":"acme","prefixes":["pay/"]`)
 	root.want(200, "GET /v1/admin/tenants/acme").has(`"prefixes":["acme/","pay/"]`)
 
 	signup := root.as("signup", "provisioner", "")

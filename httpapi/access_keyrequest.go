@@ -17,7 +17,7 @@ type keyRequest struct {
 	overlap  time.Duration // rotation only
 	hash     *access.Hash  // hash of a client-generated secret; nil if the server generates one
 
-	mayExtendTenant bool // the caller confirms that an existing tenant gains the key's prefixes
+	mayExtendTenant bool // an existing tenant may gain the key's prefixes
 }
 
 // maxKeyBody is large enough for the maximum number of prefixes, with every byte escaped.
@@ -41,7 +41,7 @@ func readKeyRequest(c *call, create bool) (*keyRequest, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &keyRequest{overlap: defaultOverlap}
+	r := &keyRequest{overlap: defaultOverlap, mayExtendTenant: true}
 	if len(body) == 0 && !create {
 		return r, nil
 	}

@@ -3475,7 +3475,7 @@ components:
         allow_adds: {type: boolean}
         open_tenants: {type: boolean, description: Limits the writes of a writer without a tenant to open tenants.}
         manage_subjects: {type: boolean}
-        extend_tenant: {type: boolean, description: 'Confirms that an existing tenant permanently gains the prefixes that it lacks, instead of 409 `confirmation_required`.'}
+        extend_tenant: {type: boolean, description: 'If false, an access key whose tenant would permanently gain a prefix gets 409 `confirmation_required`. The default is true.'}
         reserved_prefix: {type: string}
         secret_sha256: {$ref: '#/components/schemas/Hash'}
     AccessKey:

@@ -122,7 +122,7 @@ func TestTenantFindsSubjectsInAllKindsOfSegment(t *testing.T) {
 	// Only the last value of this subject is the shop's, which gets that prefix afterward.
 	admin.putMany("other/", "shared", 300)
 	shared := admin.put("shop/shared", "v", "shared")
-	shop = admin.as("whole", "writer", `,"tenant":"shop","manage_subjects":true,"extend_tenant":true`)
+	shop = admin.as("whole", "writer", `,"tenant":"shop","manage_subjects":true`)
 	twice := shop.putMany("shop/", "twice", 3)
 	shop.admin(200, "erase", "twice")
 	shop.put("shop/again", "v", "twice")

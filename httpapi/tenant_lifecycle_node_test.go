@@ -16,7 +16,7 @@ import (
 func TestTenantKeepsItsPrefixesWithoutAccessKeys(t *testing.T) {
 	root := startNode(t).as("root", "admin", "")
 	root.as("old", "writer", `,"tenant":"org-1","prefixes":["acme/"]`).put("acme/1", "v", "ann")
-	root.as("second", "writer", `,"tenant":"org-1","prefixes":["more/"],"extend_tenant":true`)
+	root.as("second", "writer", `,"tenant":"org-1","prefixes":["more/"]`)
 	root.want(200, "GET /v1/admin/tenants/org-1").has(`"prefixes":["acme/","more/"]`, `"keys":["old","second"]`)
 	root.want(200, "DELETE /v1/admin/keys/old")
 	root.want(200, "DELETE /v1/admin/keys/second")
@@ -124,11 +124,11 @@ func TestClosingErasesATenantExceptForHolds(t *testing.T) {
 
 func TestClosingReachesThePrefixOfAKeyRevokedWithoutARecord(t *testing.T) {
 	admin, _, clinic := startTenants(t)
-	admin.as("old", "writer", `,"tenant":"shop","prefixes":["2025/"],"extend_tenant":true`).put("2025/1", "v", "ann")
+	admin.as("old", "writer", `,"tenant":"shop","prefixes":["2025/"]`).put("2025/1", "v", "ann")
 	// Ledgers below feature level 8 did not record the prefixes of a revoked access key.
 	revoke := func(keys *access.Table) (access.Change, error) { return keys.Revoke("old") }
 	testkit.NoError(t, admin.node.ChangeKeys(t.Context(), "root", revoke))
-	admin.as("heir", "writer", `,"tenant":"clinic","prefixes":["2025/c/"],"extend_tenant":true`).put("2025/c/1", "v", "ann")
+	admin.as("heir", "writer", `,"tenant":"clinic","prefixes":["2025/c/"]`).put("2025/c/1", "v", "ann")
 	clinic.put("clinic/1", "v", "ann")
 	if got, err := admin.client().CloseTenant(t.Context(), "shop"); err != nil || got.Erased != 1 || !got.Complete {
 		t.Errorf("got %+v, %v", got, err)

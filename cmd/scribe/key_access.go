@@ -117,8 +117,8 @@ role, no prefix and no expiry. It gets a secret even with --certificate.
 
 --tenant sets up a tenant, whose subjects are separate from those of all others.
 The role then defaults to writer, and the prefixes to those of scribe tenant
-create, or else to TENANT/. A prefix that an existing tenant lacks needs
---extend-tenant, because the tenant keeps it permanently.
+create, or else to TENANT/. A prefix that the tenant lacks is added to it
+permanently.
 
 --open-tenants is for a backend that writes for all tenants. It cannot write
 before a tenant is created, where closing that tenant would not erase the value.`,
@@ -135,7 +135,6 @@ before a tenant is created, where closing that tenant would not erase the value.
 		"restrict access to keys with this `PREFIX` (repeatable; default the whole ledger)")
 	kc.prefixes.addFlag(cmd)
 	addTenantFlag(cmd, &kc.key.Tenant, "the `TENANT` that owns the subjects which the access key names")
-	cmd.Flags().BoolVar(&kc.key.ExtendTenant, "extend-tenant", false, "with --tenant, permanently give the tenant the prefixes that it lacks")
 	cmd.Flags().BoolVar(&kc.key.AppendOnly, "append-only", false, "allow creating keys, but not overwriting or deleting them")
 	cmd.Flags().BoolVar(&kc.key.AllowAdds, "allow-adds", false, "with --append-only, also allow adding to balances, and deleting a balance of 0")
 	cmd.Flags().BoolVar(&kc.key.ManageSubjects, "manage-subjects", false, "with --tenant, allow listing, holding and erasing its subjects")
@@ -176,23 +175,14 @@ func (kc *keyAddCmd) run(ctx context.Context, c *client.Client, args []string) (
 	}
 	return issueKey(kc.out, kc.to, func(secret string) (client.AccessKey, string, error) {
 		kc.key.Secret = secret
-		made, err := kc.add(ctx, c)
+		made, err := c.AddKey(ctx, kc.key)
 		return made, describePermissions(made), err
 	})
 }
 
-// add creates the access key. If the node asks for a confirmation, the error names the flag.
-func (kc *keyAddCmd) add(ctx context.Context, c *client.Client) (client.AccessKey, error) {
-	made, err := c.AddKey(ctx, kc.key)
-	if client.IsCode(err, client.CodeConfirmationRequired) {
-		return made, fmt.Errorf("%w; to confirm, add --extend-tenant", err)
-	}
-	return made, err
-}
-
 // addForCertificate adds an access key that has no secret.
 func (kc *keyAddCmd) addForCertificate(ctx context.Context, c *client.Client) error {
-	made, err := kc.add(ctx, c)
+	made, err := c.AddKey(ctx, kc.key)
 	if err != nil {
 		return err
 	}

@@ -42,8 +42,6 @@ func TestEraseStaysWithinATenant(t *testing.T) {
 	as("alice", 0, "put staff/c backend --subject cy")
 	as("alice", 1, "erase cy --yes", "nothing was erased", "in the tenants clinic, shop", "--all-prefixes")
 	as("alice", 1, "key add other --tenant other --prefix sh --partial-prefix", `overlaps the prefix "shop/" of the tenant shop`)
-	as("alice", 1, "key add wide --tenant shop --prefix more/", `would gain "more/" permanently`, "add --extend-tenant")
-	as("alice", 0, "key add wide --tenant shop --prefix more/ --extend-tenant")
 	as("alice", 1, "erase ann --yes", "clinic/ (clinic), shop/ (shop)", "--all-prefixes")
 	as("alice", 0, "put shop/d backend --subject di")
 	as("alice", 1, "erase di --yes", "clinic/ (clinic), shop/ (shop)", "--all-prefixes")

@@ -45,7 +45,7 @@ test("an index is added, queried, saved as evidence and dropped", async () => {
   await page.getByLabel("Save the list although it may be incomplete").check();
   const csv = await download(confirm("Download"));
   expect(csv.name).toBe("by-customer-results.csv");
-  expect(csv.text).toMatch(/\ntransfers\/a,.*,current,.*\r\ntransfers\/b,.*\r\n$/);
+  expect(csv.text).toMatch(/\ntransfers\/a,.*,inclusion,.*\r\ntransfers\/b,.*\r\n$/);
   await button(page, "Evidence").click();
   await button(page, "Continue").click();
   await seeText(page, "The file names no other keys");

@@ -94,7 +94,7 @@ export function CreateKey(props: {
       prefixes,
       neighbor_proofs: neighborProofs && offersNeighborProofs,
       tenant,
-      extend_tenant: asked?.isConfirmed,
+      extend_tenant: asked?.isConfirmed ?? false,
       ...Object.fromEntries(offered.map(([right]) => [right, rights[right]])),
       certificate,
       expires: days ? new Date(Date.now() + days * DAY_MS) : undefined,
