@@ -16,7 +16,7 @@ import (
 // WholeValue is the path of a value that is itself a number, such as a balance.
 const WholeValue = "$"
 
-// These limits and rules equal those of the page, in sdk/typescript/page/totals.ts.
+// These limits and rules equal those of the page, in sdk/typescript/src/evidence/totals.ts.
 const (
 	maxSummandDigits = 400
 	maxSummandDepth  = 2000

@@ -98,6 +98,13 @@ test("a period that ends before it starts is an error", async () => {
   await page.keyboard.press("Enter");
   await seeText(page, /Nothing was applied.*ends before it starts/);
 
+  await go(page, "browse?from_time=2026-03-02");
+  await button(page, "Evidence").click();
+  await field(page, "Before (UTC)").fill("2026-03-01");
+  await page.keyboard.press("Enter");
+  await page.getByRole("dialog").getByText("ends before it starts").waitFor();
+  await page.keyboard.press("Escape");
+
   await go(page, "browse?from_time=2026-03-02&to_time=2026-03-01");
   await seeText(page, /This link is invalid.*ends before it starts/);
   await go(page, "browse?view=index&index=orders&eq=ann&min=2026-03-02&before=2026-03-01");

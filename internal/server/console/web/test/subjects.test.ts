@@ -1,4 +1,5 @@
 import type { Page, Route } from "playwright-core";
+import { checkErasureReceipt } from "scribe-ledger";
 import { expect, test } from "vitest";
 import { checkView } from "./harness.js";
 import { button, download, field, go, seeText } from "./sample.js";
@@ -50,6 +51,18 @@ test("an erasure names the plaintext versions that it leaves, also later", async
   await page.route("**/v1/subjects/records?*", (route) => route.abort());
   await lookUp(page, "ann");
   await seeText(page, "Versions in plaintext may remain");
+});
+
+test("a receipt from after a rotation is valid under the first key", async () => {
+  const { ledger, admin, scribe, openAdmin } = await startLedger();
+  await admin.put("ann", "secret", { subject: "ann" });
+  await scribe("signing", "rotate", "--overlap", "0s");
+  await scribe("erase", "ann", "--yes");
+  const page = await openAdmin();
+  await lookUp(page, "ann");
+
+  const { text } = await download(button(page, "Download the receipt"));
+  expect(await checkErasureReceipt(text, ledger.key)).toMatchObject({ complete: true });
 });
 
 test("a name that only tenants have offers those tenants, also after its erasure", async () => {

@@ -39,7 +39,6 @@ function Sections() {
       {status &&
         (isArchive(status) ? (
           <>
-            {" "}
             <Card>
               <EmptyState icon="lock" title="This node serves a read-only archive">
                 <p>Manage access keys and storage on a member of the cluster.</p>

@@ -18,8 +18,6 @@ export interface Closure {
 /** Confirms the closure of a tenant, and requests all of its parts. */
 export function CloseTenant(props: {
   name: string;
-  /** Also called after a failure, which may follow the revocation of the access keys. */
-  onChange(): void;
   onReport(closure: Closure): void;
   onClose(): void;
 }) {
@@ -46,7 +44,7 @@ export function CloseTenant(props: {
       }
       action="Close the tenant"
       danger
-      onConfirm={() => close().finally(props.onChange)}
+      onConfirm={close}
       onClose={props.onClose}
     >
       <p>

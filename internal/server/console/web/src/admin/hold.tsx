@@ -5,15 +5,14 @@ import { tenantPath } from "./tenant.js";
 interface Props {
   name: string;
   isHeld: boolean;
-  onChange(): void;
   onClose(): void;
 }
 
 /** Places a legal hold on a tenant, or releases the hold that it has. */
-export function HoldTenant({ name, isHeld, onChange, onClose }: Props) {
+export function HoldTenant({ name, isHeld, onClose }: Props) {
   const { request } = useSession();
   const path = `${tenantPath(name)}/${isHeld ? "release" : "hold"}`;
-  const dialog = { onConfirm: () => request(path, { method: "POST" }).finally(onChange), onClose };
+  const dialog = { onConfirm: () => request(path, { method: "POST" }), onClose };
   if (isHeld) {
     return (
       <ConfirmDialog title={`Release the hold on ${name}?`} action="Release" danger {...dialog}>

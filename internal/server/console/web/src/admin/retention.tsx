@@ -60,7 +60,7 @@ export function ExpiryNotice({ tenants }: { tenants: Tenant[] }) {
 }
 
 /** Sets, changes or removes the retention of a tenant. */
-export function SetRetention(props: { tenant: Tenant; onChange(): void; onClose(): void }) {
+export function SetRetention(props: { tenant: Tenant; onClose(): void }) {
   const { name, retention } = props.tenant;
   const { request } = useSession();
   const [text, setText] = useState(String(retention?.months ?? ""));
@@ -74,8 +74,6 @@ export function SetRetention(props: { tenant: Tenant; onChange(): void; onClose(
     } catch (error) {
       // Another admin has changed the retention. After the reload, the dialog asks to shorten it.
       throw reword(error, 'set "shorten"', "confirm the shortening");
-    } finally {
-      props.onChange();
     }
   }
 

@@ -11,8 +11,8 @@ import {
   UserText,
   formatCount,
   useAction,
+  useChanges,
 } from "../ui/index.js";
-import { useChanges } from "./changes.js";
 import { EraseDialog } from "./erase.js";
 import { NamesakeChoice } from "./namesakes.js";
 import { Plaintext } from "./plaintext.js";
@@ -159,7 +159,9 @@ function Actions({ target, subject, erasure, onAsk }: DetailsProps) {
   const download = useAction(async () => {
     const id = (erasure ?? subject).subject_id;
     const receipt = await fetchReceipt(session, id, erasure);
-    saveFile(`erasure-${id}.json`, [JSON.stringify(receipt, null, 2), "\n"]);
+    // That module loads the SDK, which this page otherwise does not need.
+    const { formatReceipt } = await import("../verify/keys.js");
+    saveFile(`erasure-${id}.json`, [await formatReceipt(receipt)]);
   });
   const namesakes = isBareName(target) ? (subject.namesakes?.subjects ?? []) : [];
   const isErasable = hasValues(subject) || namesakes.some((other) => other.shared);

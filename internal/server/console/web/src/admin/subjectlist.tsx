@@ -1,8 +1,7 @@
 import { useState } from "preact/hooks";
 import { useLoad, useReloadWhile } from "../load.js";
 import { useSession } from "../session.js";
-import { Button, ErrorState, Table, Time, UserText } from "../ui/index.js";
-import { useChanges } from "./changes.js";
+import { Button, ErrorState, Table, Time, UserText, useChanges } from "../ui/index.js";
 import { HoldTenant } from "./hold.js";
 import { SUBJECTS_PATH, type Status, type Target, isPending } from "./subjectapi.js";
 import { State } from "./subjectstate.js";
@@ -87,7 +86,7 @@ export function SubjectList({ title, kind, onOpen }: Props) {
   const loaded = useLoad(load, [start]);
   const { value, error, reload } = loaded;
   useReloadWhile(!!value?.subjects.some((row) => !row.marker && isPending(row)), loaded);
-  const onChange = useChanges(reload);
+  useChanges(reload);
   return (
     <>
       {error !== undefined && (
@@ -125,14 +124,7 @@ export function SubjectList({ title, kind, onOpen }: Props) {
           {value?.next && <Button onClick={() => setStart(value.next)}>Next page</Button>}
         </nav>
       )}
-      {releasing && (
-        <HoldTenant
-          name={releasing}
-          isHeld
-          onChange={onChange}
-          onClose={() => setReleasing(undefined)}
-        />
-      )}
+      {releasing && <HoldTenant name={releasing} isHeld onClose={() => setReleasing(undefined)} />}
     </>
   );
 }

@@ -44,9 +44,9 @@ export function Tenants({ onIssue, onRevoke }: Props) {
     return { tenants: [await request(tenantPath(name), { signal })] };
   }
   const { value, error, reload } = useLoad(load, [name, cursor]);
-  const onChange = useChanges(reload);
+  useChanges(reload);
   const asked = value?.tenants.find((tenant) => tenant.name === asking?.name);
-  const dialog = { onChange, onClose: () => ask(undefined) };
+  const dialog = { onClose: () => ask(undefined) };
   const find = (event: Event) => {
     event.preventDefault();
     show({ name: text.trim() });

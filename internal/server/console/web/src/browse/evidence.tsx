@@ -9,7 +9,7 @@ import { Shortfalls } from "../verify/shortfalls.js";
 import { Failure } from "../verify/verdict.js";
 import { afterKey } from "./keys.js";
 import { optionsOf } from "./matches.js";
-import { type Query, type Search, includeShownSecond, parseTime } from "./query.js";
+import { type Query, type Search, includeShownSecond, parsePeriod } from "./query.js";
 import { fileName, saveFile } from "./save.js";
 import { TimeInput } from "./timeinput.js";
 
@@ -37,10 +37,8 @@ export function EvidenceDialog({ query, onClose }: { query: Query; onClose(): vo
   const isSnapshot = !from.trim() && query.toTime === undefined && (!history || !!query.asOfTime);
 
   const { run, isBusy, error } = useAction(async () => {
-    const [fromTime, endTime] = [
-      from.trim(),
-      isSnapshot ? includeShownSecond(end.trim()) : end.trim(),
-    ].map((text) => (text ? parseTime(text) : undefined));
+    const lastMoment = isSnapshot ? includeShownSecond(end.trim()) : end;
+    const { fromTime, toTime: endTime } = parsePeriod(from, lastMoment);
     const period = isSnapshot ? { asOfTime: endTime } : { fromTime, toTime: endTime };
     const options = { ...bounds, ...period, history, values, totals, neighbors };
     const evidence = await verified?.evidence({ ...options, signal: abort.signal });

@@ -5,16 +5,12 @@ import { useLayoutEffect } from "preact/hooks";
 
 const reloaders = new Set<() => void>();
 
-/**
- * Calls `reload` after the action of every ConfirmDialog. It returns a function to report any other
- * change.
- */
-export function useChanges(reload: () => void): () => void {
+/** Calls `reload` after the action of every ConfirmDialog. */
+export function useChanges(reload: () => void): void {
   useLayoutEffect(() => {
     reloaders.add(reload);
     return () => void reloaders.delete(reload);
   }, [reload]);
-  return reportChange;
 }
 
 export function reportChange(): void {

@@ -1,0 +1,1 @@
+function e(e){return"reader"===e.role}function n(e){return e.published>0||void 0!==e.published_at}function r(e,n){return"silent"!==e.liveness&&("alive"===e.liveness||0!==n.leader&&e.healthy)}export{e as a,n as b,r as c};

@@ -1,1 +1,0 @@
-export { useChanges } from "../ui/index.js";
