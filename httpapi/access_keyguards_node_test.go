@@ -40,7 +40,7 @@ func TestRequestCanKeepATenantFromGainingAPrefix(t *testing.T) {
 
 func TestPrefixWithABlankAtAnEndIsRejected(t *testing.T) {
 	root := startNode(t).as("root", "admin", "")
-	for _, prefix := range []string{`a/ `, ` a/`, `a/\t`, `a/\r`, `a/\u00a0`, ` `} {
+	for _, prefix := range []string{`a/ `, ` a/`, `a/\t`, `a/\r`, `a/\u00a0`, `a/\u200b`, ` `} {
 		root.want(400, `POST /v1/admin/tenants {"name":"a","prefixes":["`+prefix+`"]}`).has("with a blank")
 		root.want(400, `POST /v1/admin/keys {"name":"a","role":"reader","prefixes":["`+prefix+`"]}`).has("with a blank")
 	}

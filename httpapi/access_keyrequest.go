@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/server/request"
@@ -131,7 +132,8 @@ func (r *keyRequest) addPrefix(prefix string) error {
 	if len(r.key.Prefixes) == access.MaxPrefixes {
 		return badRequest(fmt.Sprintf("a tenant or an access key can be given at most %d prefixes", access.MaxPrefixes))
 	}
-	if strings.TrimSpace(prefix) != prefix {
+	isBlank := func(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Cf, r) } // such as a zero-width space
+	if strings.TrimFunc(prefix, isBlank) != prefix {
 		return badRequest(fmt.Sprintf("the prefix %.80q begins or ends with a blank, so it covers only keys with that blank; remove it",
 			access.Redact(prefix)))
 	}

@@ -2996,6 +2996,7 @@ components:
               seq: {type: integer, format: int64, minimum: 0, description: The first of them.}
               key: {type: string}
               shared: {type: boolean, description: An access key without a tenant wrote one of them.}
+              hold: {type: boolean, description: A legal hold covers this subject of a tenant.}
     SubjectStatuses:
       type: object
       required: [subjects]

@@ -39,6 +39,7 @@ type namesake struct {
 	Seq      uint64            `json:"seq"`
 	Key      string            `json:"key"`
 	IsShared bool              `json:"shared,omitempty"`
+	IsHeld   bool              `json:"hold,omitempty"` // of a tenant's subject only
 
 	status    erasure.Status // zero if no value was found
 	isPending bool           // the keys of an earlier erasure are not destroyed yet
@@ -78,6 +79,10 @@ func (s *Service) searchNamesakes(ctx context.Context, target *Target, report *N
 		isPartial, wasShared, err := s.countValues(ctx, &n, owner, target.AllPrefixes)
 		if err != nil {
 			return err
+		}
+		if n.Tenant != "" && n.Count > 0 {
+			widerHold := s.Keys.CheckWiderHolds(ctx, n.ID, n.Tenant, target.Name)
+			n.IsHeld = n.status.Hold || errors.Is(widerHold, subject.ErrHold)
 		}
 		if n.IsShared {
 			report.shared = append(report.shared, n)

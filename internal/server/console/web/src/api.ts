@@ -56,6 +56,10 @@ export async function request<T>(
   } catch (error) {
     if (error instanceof ApiError) throw error;
     const outcome = method ? ", so the action may or may not have taken effect" : "";
+    if (abort.signal.aborted && !method) {
+      const cause = "it may be down, or be waiting for its object store";
+      throw new ApiError(`the node at ${location.host} did not respond in time; ${cause}`, 0);
+    }
     throw new ApiError(`the node at ${location.host} did not respond${outcome}`, 0);
   } finally {
     clearTimeout(timer);

@@ -60,6 +60,31 @@ test("a tenant gains a prefix only after a confirmation of that prefix", async (
   expect((await admin.tenant("acme")).prefixes).toEqual(["acme/", "payroll/"]);
 });
 
+test("a prefix that ends inside a name needs a confirmation", async () => {
+  const { admin, page, dialog, confirm, row } = await start();
+  const consent = dialog.getByLabel("Include those keys");
+  await button(page, "Create tenant…").click();
+  await field(page, "Name").fill("shop");
+  await field(page, "Prefixes").fill("shop/");
+  expect(await consent.count()).toBe(0);
+  await field(page, "Prefixes").fill("sho");
+  await consent.check();
+  await field(page, "Prefixes").fill("shop");
+  await confirm("Create tenant");
+  expect(await dialog.locator(":invalid[type=checkbox]").count()).toBe(1);
+  await consent.check();
+  await confirm("Create tenant");
+  await row("Tenants", "shop").waitFor();
+
+  await admin.put("customers/42/a", "v");
+  await page.goto(page.url().replace("admin", "browse?prefix=customers/4"));
+  await button(page, "Evidence").click();
+  await button(page, "Continue").click();
+  await consent.check();
+  await button(page, "Continue").click();
+  await button(page, "Save as JSON").waitFor();
+});
+
 test("a prefix with a blank at either end is refused", async () => {
   const { page, confirm, refusal } = await start();
   for (const [action, prefix] of [

@@ -65,6 +65,23 @@ test("a receipt from after a rotation is valid under the first key", async () =>
   expect(await checkErasureReceipt(text, ledger.key)).toMatchObject({ complete: true });
 });
 
+test("a name shows the holds in its tenants, which prevent its erasure", async () => {
+  const { admin, post, openAdmin } = await startLedger(["clinic", "shop", "bank"]);
+  for (const tenant of ["clinic", "shop", "bank"]) {
+    await admin.put(`${tenant}/1`, "v", { subject: "bob" });
+  }
+  await post("subjects/hold", { subject: "bob", tenant: "shop" });
+  await post("tenants/clinic/hold");
+  const page = await openAdmin();
+  await lookUp(page, "bob");
+  await namesake(page, "shop").getByText("Legal hold").waitFor();
+  await namesake(page, "clinic").getByText("Legal hold").waitFor();
+  expect(await namesake(page, "bank").getByText("Legal hold").count()).toBe(0);
+
+  await prepareErasure(page);
+  await seeText(page, "The name is held in the tenants clinic, shop");
+});
+
 test("a name that only tenants have offers those tenants, also after its erasure", async () => {
   const { apps, openAdmin } = await startLedger(["clinic", "shop"]);
   for (const [tenant, app] of Object.entries(apps)) {

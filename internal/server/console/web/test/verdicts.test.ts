@@ -6,7 +6,7 @@ import type { Page } from "playwright-core";
 import { Client, type EvidenceOptions, fingerprint } from "scribe-ledger";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { BASE_ENV, SCRIBE } from "../../../../../sdk/typescript/test/harness.js";
-import { Ledger, checkView, open, run } from "./harness.js";
+import { Ledger, addKey, checkView, open, run, signIn } from "./harness.js";
 import { button, download, field, go, seeText } from "./sample.js";
 
 type Verdict =
@@ -178,6 +178,37 @@ test("the card says that the pinned key is retired, and only once it is", async 
   await seeText(page, "The pinned key is retired");
   await seeText(page, "Signed by a successor of the pinned key");
   expect(await page.getByText("Signed by the pinned key").count()).toBe(0);
+});
+
+test("on a protected ledger, no role is told that a retired key is valid", async () => {
+  const ledger = await startLedger();
+  const file = join(ledger.dir, "orders.json");
+  const verified = new Client(ledger.url, { verify: ledger.key });
+  writeFileSync(file, (await verified.evidence({ prefix: "orders/" })).json);
+  const root = await addKey(ledger, { name: "root", role: "admin" });
+  const maintainer = await addKey(ledger, { name: "ops", role: "maintainer" }, root);
+  writeFileSync(join(ledger.dir, "root.key"), root, { mode: 0o600 });
+
+  const page = await open(`${ledger.url}/ui#/verify`);
+  await seeText(page, "Trusted on first use");
+  await ledger.scribe("signing", "rotate", "--overlap", "0s", "--access-key-file", "root.key");
+
+  const UNREADABLE = ["may have been retired", "a key that the node no longer presents"];
+  for (const [accessKey, card, verdict] of [
+    ["", ...UNREADABLE],
+    [maintainer, ...UNREADABLE],
+    [root, "The pinned key is retired", "Signed by a key that has been retired"],
+  ]) {
+    await page.evaluate(() => sessionStorage.clear());
+    await page.reload();
+    await go(page, "overview");
+    if (accessKey) await signIn(page, accessKey);
+    await go(page, "verify");
+    await seeText(page, card);
+    await page.locator("input[type=file]").setInputFiles(file);
+    await seeText(page, verdict);
+    expect(await page.getByText("No rotation leads").count()).toBe(0);
+  }
 });
 
 test("a second tab follows a replaced and a forgotten pin", async () => {

@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
 import { ApiError } from "../api.js";
 import { useSession } from "../session.js";
-import { Checkbox, ConfirmDialog, Field, plural } from "../ui/index.js";
+import { Checkbox, ConfirmDialog, Field, PartialPrefixes, plural } from "../ui/index.js";
 import { type AccessKey, KEYS_PATH, ROLES } from "./accesskey.js";
 
 const LIFETIME_DAYS = [1, 7, 30, 90, 365];
@@ -35,16 +35,19 @@ export function NameField(props: TextProps) {
 
 export function PrefixesField({ value, onInput, hint }: Required<TextProps>) {
   return (
-    <Field label="Prefixes" hint={`One on each line. ${hint}`}>
-      <textarea
-        class="mono"
-        rows={3}
-        spellcheck={false}
-        autocapitalize="off"
-        value={value}
-        onInput={(event) => onInput(event.currentTarget.value)}
-      />
-    </Field>
+    <>
+      <Field label="Prefixes" hint={`One on each line. ${hint}`}>
+        <textarea
+          class="mono"
+          rows={3}
+          spellcheck={false}
+          autocapitalize="off"
+          value={value}
+          onInput={(event) => onInput(event.currentTarget.value)}
+        />
+      </Field>
+      <PartialPrefixes prefixes={toPrefixes(value)} />
+    </>
   );
 }
 

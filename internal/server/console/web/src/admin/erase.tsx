@@ -22,13 +22,21 @@ interface Reach {
   /** The tenants whose subjects of the same name it erases, and those whose subjects it leaves. */
   erased: string[];
   left: string[];
+  /** Those of `erased` whose legal hold prevents the erasure. */
+  held: string[];
   /** The prefixes of the values with their writers, one for each set of writers. */
   places: string[];
   /** Says why it may reach more. */
   incomplete?: string;
 }
 
-const UNCHECKED: Reach = { erased: [], left: [], places: [], incomplete: "the request has failed" };
+const UNCHECKED: Reach = {
+  erased: [],
+  left: [],
+  held: [],
+  places: [],
+  incomplete: "the request has failed",
+};
 
 /** Confirms an erasure, once the node has said whether the name may stand for several people. */
 export function EraseDialog({ label, target, onConfirm, onClose }: Props) {
@@ -57,7 +65,7 @@ export function EraseDialog({ label, target, onConfirm, onClose }: Props) {
       title={<>Erase {label}?</>}
       action="Erase"
       danger
-      disabled={!reach}
+      disabled={!reach || reach.held.length > 0}
       onConfirm={erase}
       onClose={onClose}
     >
@@ -86,11 +94,12 @@ export function EraseDialog({ label, target, onConfirm, onClose }: Props) {
 
 function toReach(target: Target, { namesakes, writer_prefixes: writers }: Description): Reach {
   const others = isBareName(target) ? (namesakes?.subjects ?? []) : [];
-  const tenantsOf = (isShared: boolean) =>
-    others.filter((other) => !!other.shared === isShared).flatMap((other) => other.tenant ?? []);
+  const tenantsOf = (matches: (other: (typeof others)[number]) => unknown) =>
+    others.filter(matches).flatMap((other) => other.tenant ?? []);
   return {
-    erased: tenantsOf(true),
-    left: tenantsOf(false),
+    erased: tenantsOf(({ shared }) => shared),
+    left: tenantsOf(({ shared }) => !shared),
+    held: tenantsOf(({ shared, hold }) => shared && hold),
     places: writers?.prefixes.map((each) => `${each.prefix} (${each.writers.join(", ")})`) ?? [],
     incomplete: writers?.incomplete,
   };
@@ -106,7 +115,15 @@ function nameTenants(tenants: string[]): string {
 }
 
 function ReachNotices({ reach }: { reach: Reach }) {
-  const { erased, left, places, incomplete } = reach;
+  const { erased, left, held, places, incomplete } = reach;
+  if (held.length > 0) {
+    return (
+      <Notice tone="warning" title="A legal hold prevents this erasure">
+        The name is held in {nameTenants(held)}. Release that hold, or open and erase each other
+        subject of this name.
+      </Notice>
+    );
+  }
   return (
     <>
       {erased.length > 0 && <p>This includes its values in {nameTenants(erased)}.</p>}

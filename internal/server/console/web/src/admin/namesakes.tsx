@@ -38,7 +38,10 @@ export function NamesakeChoice({ target, subject, left, onOpen }: Props) {
                 title: "State",
                 cell: (row) =>
                   "count" in row ? (
-                    <Badge tone="warning">{plural(row.count, "readable value")}</Badge>
+                    <span class="row">
+                      <Badge tone="warning">{plural(row.count, "readable value")}</Badge>
+                      {row.hold && <Badge tone="info">Legal hold</Badge>}
+                    </span>
                   ) : (
                     <State status={row} />
                   ),

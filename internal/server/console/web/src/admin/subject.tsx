@@ -161,7 +161,7 @@ function Actions({ target, subject, erasure, onAsk }: DetailsProps) {
     const receipt = await fetchReceipt(session, id, erasure);
     // That module loads the SDK, which this page otherwise does not need.
     const { formatReceipt } = await import("../verify/keys.js");
-    saveFile(`erasure-${id}.json`, [await formatReceipt(receipt)]);
+    saveFile(`erasure-${id}.json`, [await formatReceipt(receipt, session)]);
   });
   const namesakes = isBareName(target) ? (subject.namesakes?.subjects ?? []) : [];
   const isErasable = hasValues(subject) || namesakes.some((other) => other.shared);

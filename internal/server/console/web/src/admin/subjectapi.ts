@@ -22,7 +22,13 @@ export interface Status {
 /** The subjects of the same name that have readable values. */
 export interface Namesakes {
   /** An erasure of the name without a tenant reaches those that are `shared`. */
-  subjects: { subject_id: string; tenant?: string; count: number; shared?: boolean }[];
+  subjects: {
+    subject_id: string;
+    tenant?: string;
+    count: number;
+    shared?: boolean;
+    hold?: boolean;
+  }[];
   incomplete?: string;
 }
 

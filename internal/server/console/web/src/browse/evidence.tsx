@@ -2,7 +2,15 @@ import { useEffect, useMemo, useState } from "preact/hooks";
 import { type Evidence, ServerError } from "scribe-ledger";
 // eslint-disable-next-line no-restricted-imports -- evidenceHtml without its template; see below
 import { embedDocument } from "../../../../../../sdk/typescript/src/evidence/embed.js";
-import { Button, Checkbox, Dialog, Field, Notice, useAction } from "../ui/index.js";
+import {
+  Button,
+  Checkbox,
+  Dialog,
+  Field,
+  Notice,
+  PartialPrefixes,
+  useAction,
+} from "../ui/index.js";
 import { Claim, Disclosure, describeKeys } from "../verify/claim.js";
 import { useLedger } from "../verify/ledger.js";
 import { Shortfalls } from "../verify/shortfalls.js";
@@ -57,6 +65,7 @@ export function EvidenceDialog({ query, onClose }: { query: Query; onClose(): vo
           One file with the records of {describeKeys(bounds)}, and the ledger's signed statement
           that none is altered or missing. Anyone can check it offline.
         </p>
+        {!key && <PartialPrefixes prefixes={[new TextDecoder().decode(prefix)]} />}
         <div>
           <Checkbox
             label="Every version, including deletes"

@@ -217,7 +217,7 @@ function ColdTier({ tier }: { tier?: Tier }) {
 
 function TierState({ tier }: { tier: Tier }) {
   if (tier.problem)
-    return <Badge tone="warning">{tier.usable ? "Has a problem" : "Not in use"}</Badge>;
+    return <Badge tone="warning">{tier.usable ? "Has a problem" : "Unavailable"}</Badge>;
   if (!tier.usable) return <Badge>Not checked yet</Badge>;
   // Only the leader uploads, so another member does not learn why segments wait.
   if (tier.waiting > 0) return <Badge tone="info">Uploads pending</Badge>;

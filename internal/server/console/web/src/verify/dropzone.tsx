@@ -1,4 +1,4 @@
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useContext, useEffect, useRef, useState } from "preact/hooks";
 import {
   type ErasureReceipt,
   InconclusiveError,
@@ -6,6 +6,7 @@ import {
   VerificationError,
 } from "scribe-ledger";
 import { useLoad } from "../load.js";
+import { SessionContext } from "../session.js";
 import {
   Button,
   Card,
@@ -32,11 +33,12 @@ interface Props {
 }
 
 export function DropZone({ pin, file, setFile }: Props) {
+  const session = useContext(SessionContext);
   const input = useRef<HTMLInputElement>(null);
   const zone = useRef<HTMLDivElement>(null);
   const isOver = useDrop(setFile);
   const [auditor, setAuditor] = useState("");
-  const check = async () => file && checkFile(file, pin, auditor.trim() || undefined);
+  const check = async () => file && checkFile(file, pin, session, auditor.trim() || undefined);
   const { value, error } = useLoad(check, [file, pin, auditor]);
   useEffect(() => {
     // A file can be dropped while the zone is out of view.

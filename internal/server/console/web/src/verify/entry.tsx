@@ -8,17 +8,19 @@ import { collect } from "../browse/rows.js";
 import { fileName, saveFile } from "../browse/save.js";
 import { MAX_AUTOMATIC_BYTES, loadValue, loadVersion } from "../browse/value.js";
 import { navigate, useRoute } from "../router.js";
+import { type Session, useSession } from "../session.js";
 import { Button, Card, EmptyState, Field, Loading } from "../ui/index.js";
-import { SIGNER_NAMES, loadKeyHistory } from "./keys.js";
+import { SIGNER_NAMES, loadKeys } from "./keys.js";
 import { type Ledger, useRead } from "./ledger.js";
 import { ProofPath, type SignedInclusion } from "./path.js";
 import { Failure } from "./verdict.js";
 
 /** Draws the proof of the entry that the route names, or else of the ledger's first key. */
 export function EntryProof({ onChecked }: { onChecked(): void }) {
+  const session = useSession();
   const { params } = useRoute();
   const { value, error, reload } = useRead(
-    (ledger, signal) => loadProof(ledger, params, signal),
+    (ledger, signal) => loadProof(ledger, session, params, signal),
     [String(params)],
   );
   useEffect(onChecked, [value]);
@@ -72,6 +74,7 @@ function EntryForm({ params }: { params: URLSearchParams }) {
 /** Returns null if the route names no key, and the ledger has none. */
 async function loadProof(
   ledger: Ledger,
+  session: Session,
   params: URLSearchParams,
   signal: AbortSignal,
 ): Promise<SignedInclusion | null> {
@@ -96,7 +99,7 @@ async function loadProof(
   const value = hasValue ? (await loadValue(ledger, row, signal)).value : undefined;
   const inclusion = await ledger.verified.prove(key, row.seq, { value, signal });
 
-  const history = await loadKeyHistory(ledger.pin);
+  const { history } = await loadKeys(ledger.pin, session);
   const { signer } = await history.check((keys) => checkProof(inclusion.proof, keys));
   const keys = [...history.valid, ...history.retired];
   return { ...inclusion, keys, signedBy: SIGNER_NAMES[signer] };

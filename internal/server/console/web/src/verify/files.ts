@@ -11,15 +11,19 @@ import {
   checkErasureReceipt,
   checkProof,
 } from "scribe-ledger";
-import { loadKeyHistory } from "./keys.js";
+import type { Session } from "../session.js";
+import { loadKeys } from "./keys.js";
 import type { Pin } from "./pin.js";
 import { checkEvidence, evidenceKey } from "./template.js";
 
 const MAX_FILE_BYTES = 256 << 20;
 
 export type CheckedFile = {
-  /** Is "unknown" if the file is valid only under the key that it names. */
-  signer: Signer | "unknown";
+  /**
+   * Is "unknown" if the file is valid only under the key that it names, and "unused" if a rotation
+   * that the user cannot read may have retired its key.
+   */
+  signer: Signer | "unknown" | "unused";
   records: ProvenEntry[];
   checkpoint: Checkpoint;
   /** A proof of one entry has neither of these. */
@@ -30,11 +34,24 @@ export type CheckedFile = {
 export async function checkFile(
   file: File,
   pin: Pin | undefined,
+  session: Session | undefined,
   auditor?: string,
 ): Promise<CheckedFile> {
   if (file.size > MAX_FILE_BYTES) throw new Error("the file is larger than 256 MiB");
   const bytes = new Uint8Array(await file.arrayBuffer());
-  const history = pin && (await loadKeyHistory(pin));
+  const keys = pin && (await loadKeys(pin, session));
+  const checked = await checkBytes(bytes, keys?.history, auditor);
+
+  const seemsValid = checked.signer === "given" || checked.signer === "successor";
+  const mayBeRetired = seemsValid && keys?.other && !keys.knowsRotations;
+  return mayBeRetired ? { ...checked, signer: "unused" } : checked;
+}
+
+async function checkBytes(
+  bytes: Uint8Array,
+  history?: KeyHistory,
+  auditor?: string,
+): Promise<CheckedFile> {
   const isProof = printableHead(bytes, 64).startsWith("c2sp.org/tlog-proof");
   if (!isProof && !isReceipt(bytes)) return checkEvidenceFile(bytes, history, auditor);
 

@@ -40,6 +40,13 @@ function SignerWarning({ signer }: Pick<CheckedFile, "signer">) {
           The proofs hold. Rely on them only if you received the file before the key was retired.
         </Notice>
       );
+    case "unused":
+      return (
+        <Notice tone="warning" title="Signed by a key that the node no longer presents">
+          The proofs hold under the pinned key, but a rotation may have retired that key. If so,
+          rely on them only if you received the file before the rotation.
+        </Notice>
+      );
     case "predecessor":
       return (
         <Notice tone="warning" title={`Not verified: signed by ${SIGNER_NAMES.predecessor}`}>

@@ -1,6 +1,7 @@
-import { useEffect, useState } from "preact/hooks";
-import { type KeyHistory, fingerprint } from "scribe-ledger";
+import { useContext, useEffect, useState } from "preact/hooks";
+import { fingerprint } from "scribe-ledger";
 import { type Loaded, useLoad } from "../load.js";
+import { SessionContext } from "../session.js";
 import {
   Badge,
   Button,
@@ -15,8 +16,8 @@ import {
   Time,
   plural,
 } from "../ui/index.js";
-import { loadKeyHistory } from "./keys.js";
-import { type Pin, fetchNodeKeys, forgetPin, isPinLasting, savePin } from "./pin.js";
+import { type Keys, loadKeys } from "./keys.js";
+import { type Pin, forgetPin, isPinLasting, savePin } from "./pin.js";
 import { Fingerprint } from "./verdict.js";
 
 /** Shows the pinned key, and lets the user replace or forget it. `checks` counts the page's reads. */
@@ -64,11 +65,12 @@ export function PinnedKey({ pin: loaded, checks }: { pin: Loaded<Pin>; checks: n
 }
 
 function Details({ pin, checks }: { pin: Pin; checks: number }) {
-  const { value: history, error, reload } = useLoad(() => loadKeyHistory(pin), [pin]);
+  const session = useContext(SessionContext);
+  const { value: keys, error, reload } = useLoad(() => loadKeys(pin, session), [pin]);
   useEffect(() => {
     if (checks > 0) reload();
   }, [checks]);
-  const size = history?.checkpoint?.size;
+  const size = keys?.history.checkpoint?.size;
   return (
     <>
       <div class="pinned">
@@ -88,12 +90,12 @@ function Details({ pin, checks }: { pin: Pin; checks: number }) {
             "This page load: storage is blocked"
           ),
           "Remembered checkpoint":
-            history && (size === undefined ? "None yet" : plural(size, "entry", "entries")),
+            keys && (size === undefined ? "None yet" : plural(size, "entry", "entries")),
           "Signatures checked by": isSecureContext ? "WebCrypto" : "A JavaScript library",
         }}
       />
       {error !== undefined && <ErrorState title="Nothing can be verified" error={error} />}
-      {history && <Rotations pin={pin} history={history} />}
+      {keys && <Rotations pin={pin} keys={keys} />}
       {!isSecureContext && (
         <Notice tone="warning" title="This page came over plain HTTP">
           It verifies every value, but anyone who can alter the traffic can also alter the page.
@@ -104,16 +106,10 @@ function Details({ pin, checks }: { pin: Pin; checks: number }) {
 }
 
 /** Says which keys have replaced the pinned one, and warns if the node signs with none of them. */
-function Rotations({ pin, history: { valid, retired } }: { pin: Pin; history: KeyHistory }) {
-  const isRetired = retired.includes(pin.key);
-  const successors = valid.filter((key) => key !== pin.key);
-  const { value: other } = useLoad(
-    async (signal) => {
-      const keys = await fetchNodeKeys(signal);
-      return keys.some((key) => valid.includes(key)) ? undefined : fingerprint(keys[0]);
-    },
-    [valid.join()],
-  );
+function Rotations({ pin, keys }: { pin: Pin; keys: Keys }) {
+  const { history, other, knowsRotations } = keys;
+  const isRetired = history.retired.includes(pin.key);
+  const successors = history.valid.filter((key) => key !== pin.key);
   return (
     <>
       {successors.length > 0 && (
@@ -133,11 +129,12 @@ function Rotations({ pin, history: { valid, retired } }: { pin: Pin; history: Ke
         </Notice>
       )}
       {other && (
-        <Notice tone="danger" title="The node presents another key">
-          <Fingerprint digits={other} />
+        <Notice tone={knowsRotations ? "danger" : "warning"} title="The node presents another key">
+          <Fingerprint digits={fingerprint(other)} />
           <p>
-            No rotation leads from the pinned key to this one. Nothing from this node will verify
-            until you replace the pinned key.
+            {knowsRotations
+              ? "No rotation leads from the pinned key to this one. Nothing from this node will verify until you replace the pinned key."
+              : "The pinned key may have been retired, or this is another ledger. To find out, open this page with an access key that can read the ledger."}
           </p>
         </Notice>
       )}

@@ -1,1 +1,0 @@
-import{a as o,b as r,c as s}from"./chunk-63CDMR44.js";import"./chunk-DHOU3AGE.js";import"./chunk-CWNBT4XT.js";import"./chunk-SH4WEV22.js";import"./chunk-J3AOLGX7.js";export{o as SIGNER_NAMES,s as formatReceipt,r as loadKeyHistory};
