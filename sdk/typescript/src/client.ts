@@ -69,6 +69,7 @@ import {
 } from "./options.js";
 import { type Auditable, type Audited, addConfirmation, checkAudited } from "./proven/audits.js";
 import { type Inclusion, proveInclusion } from "./proven/inclusion.js";
+import { proveListed } from "./proven/pageinclusion.js";
 import { type Prover, newProver } from "./proven/prover.js";
 import { requireReached } from "./proven/reached.js";
 import { ProvenReader } from "./proven/reader.js";
@@ -302,6 +303,14 @@ export class Client extends Closable {
       after,
       withSegments: options.op === "segment",
     };
+    const prover = this.#prover;
+    if (prover && options.inclusionOnly) {
+      const [reader, context] = [new PlainReader(this.#transport), this.#readContext(options)];
+      return yield* selectEntries(options, "oldestFirst", { isLocal: false }, (listing) =>
+        proveListed(prover, reader.entries(feed, listing, context), listing, context),
+      );
+    }
+
     yield* selectEntries(options, "oldestFirst", this.#filtering, (listing) => {
       const list = this.#reader.entries(feed, listing, this.#readContext(options));
       return this.#listReached(feed.from > 0n ? feed.from - 1n : undefined, options, list);

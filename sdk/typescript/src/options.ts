@@ -177,7 +177,13 @@ export interface FeedOptions {
   after?: string;
 }
 
-export interface EntriesOptions extends ListOptions, FeedOptions {}
+export interface EntriesOptions extends ListOptions, FeedOptions {
+  /**
+   * Lets the server select the entries, and proves only that each is in the ledger. That is much
+   * cheaper if they are few among many. An archive reader causes an `UnprovableError`.
+   */
+  inclusionOnly?: boolean;
+}
 
 export interface WatchOptions extends Omit<FilterOptions, "toTime">, FeedOptions {
   /** Called with the reason whenever the watch has to reconnect. */
@@ -360,7 +366,7 @@ export const KNOWN = {
   range: [...LIST, ...PAGED, ...BOUNDS],
   query: [...LIST.filter((name) => name !== "op"), ...PAGED, ...TERMS, "onCoverage"],
   uncovered: ["signal", ...AS_OF, ...TERMS, "keysOnly", "limit", "pageSize"],
-  entries: [...LIST, ...FEED],
+  entries: [...LIST, ...FEED, "inclusionOnly"],
   watch: [...FILTER, ...FEED, "onInterrupt", "onErasure", "onExpiry"],
   put: [...WRITE, ...CONDITION, "contentType", "subject", "noSubject"],
   delete: [...WRITE, ...CONDITION],

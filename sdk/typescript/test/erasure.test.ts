@@ -498,6 +498,31 @@ test.each([
   await expect(collect(c.subjectRecords(`lag ${offset}`))).rejects.toThrow(kind);
 });
 
+test("entries that the server selects are proven together, and not if they are forged", async () => {
+  const writer = new Client(ledger.url);
+  for (const n of [1, 2, 3]) await writer.putJson(`selected/${n}`, { n, note: "genuine" });
+  const options = { prefix: "selected/", filter: "n >= 2", inclusionOnly: true };
+  const list = (send?: Fetch) => collect(verifying(send).entries(options));
+
+  expect((await list()).map((e) => [e.key, e.proven])).toEqual([
+    ["selected/2", "inclusion"],
+    ["selected/3", "inclusion"],
+  ]);
+  for (const genuine of ["genuine", "selected/3"]) {
+    const forging = tampering(/v1.entries/, (body) =>
+      body.replace(genuine, genuine.slice(0, -1) + "4"),
+    );
+    await expect(list(forging)).rejects.toThrow(VerificationError);
+  }
+
+  const archive: Fetch = async (url, init) => {
+    if (!url.includes("ledger_tree")) return fetch(url, init);
+    const headers = { "content-type": "application/problem+json" };
+    return new Response(problemOf("proof_unavailable"), { status: 409, headers });
+  };
+  await expect(list(archive)).rejects.toThrow(UnprovableError);
+});
+
 test.each(["home", "road"])("a record with a forged %s is rejected", async (genuine) => {
   const c = verifying(async (url, init) => {
     const response = await fetch(url, init);

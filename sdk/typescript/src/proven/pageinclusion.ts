@@ -1,12 +1,17 @@
 // Proves that the entries of a page are in the ledger tree.
 
 import type { Listed } from "../entry.js";
-import { hasCode } from "../errors.js";
+import { UnprovableError, hasCode } from "../errors.js";
 import type { Context } from "../http/transport.js";
 import type { Included } from "../verify/inclusion.js";
+import { GUARANTEES } from "./choice.js";
 import { failProof } from "./failure.js";
 import { fetchInclusion } from "./inclusion.js";
+import { type NeededValues, verifyListed } from "./listvalues.js";
 import type { Using } from "./prover.js";
+
+const MAX_PAGE_ENTRIES = 1000;
+const MAX_PAGE_BYTES = 8 << 20;
 
 type Proven = Pick<Included, "record" | "checkpoint">;
 
@@ -33,6 +38,41 @@ export async function* provePage(
       shown.get(seq) ?? (await fetchInclusion(prover, key, seq, context).catch(failProof));
     yield { listed, record, checkpoint };
   }
+}
+
+/** Yields the entries of a list whose seqs ascend, each proven to be in the ledger. */
+export async function* proveListed(
+  prover: Using<"trust" | "answers" | "erasures">,
+  list: AsyncIterable<Listed>,
+  needed: NeededValues,
+  context: Context,
+): AsyncGenerator<Listed, void> {
+  await prover.trust.load(context);
+  for await (const page of toPages(list)) {
+    const rest = () => page.flatMap(({ subject }) => (subject?.erased ? subject.id : []));
+    let shown = new Map<bigint, Proven>();
+    for (const [i, listed] of page.entries()) {
+      if (!shown.has(listed.record.seq)) shown = await fetchProven(prover, page.slice(i), context);
+      const proven = shown.get(listed.record.seq);
+      if (!proven) throw new UnprovableError("the server cannot prove several entries together");
+
+      const verified = await verifyListed(prover, listed, proven.record, needed, context, rest);
+      yield { ...verified, ...GUARANTEES.inclusion, checkpoint: proven.checkpoint };
+    }
+  }
+}
+
+async function* toPages(list: AsyncIterable<Listed>): AsyncGenerator<Listed[], void> {
+  let [page, bytes] = [[] as Listed[], 0];
+  for await (const listed of list) {
+    page.push(listed);
+    bytes += listed.value?.length ?? 0;
+    if (page.length < MAX_PAGE_ENTRIES && bytes < MAX_PAGE_BYTES) continue;
+
+    yield page;
+    [page, bytes] = [[], 0];
+  }
+  yield page;
 }
 
 /** Returns the records that one response proves in the ledger tree, by seq. */

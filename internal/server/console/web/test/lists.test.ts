@@ -1,6 +1,7 @@
 import type { Page } from "playwright-core";
 import { Client } from "scribe-ledger";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { problemOf } from "../../../../../sdk/typescript/test/harness.js";
 import { Ledger, addKey, open, signIn } from "./harness.js";
 import { startProxy } from "./proxy.js";
 import { button, download, field, go, link, names, seeText } from "./sample.js";
@@ -153,6 +154,18 @@ test("a download of changes makes requests for pages, and not for rows", async (
   }
 });
 
+test("a filter that selects few changes adds no requests", async () => {
+  for (let i = 0; i < 40; i++) await putMany(client, `rare/${i}/`, 300);
+  const page = await browse("view=changes&prefix=rare/&filter=n==7");
+  await seeText(page, "Verified: included");
+  await openDownload(page);
+  let requests = 0;
+  page.on("request", () => requests++);
+  const rows = await saveRows(page);
+  expect(rows.map(({ proven }) => proven)).toEqual(Array(40).fill("inclusion"));
+  expect(requests).toBeLessThan(10);
+});
+
 test("a download shows its progress, and Cancel ends its requests", async () => {
   await putMany(client, "many/", 1100);
   const page = await browse("view=changes&prefix=many/");
@@ -180,8 +193,19 @@ test("a download of changes has erased values, and rows that lie far apart", asy
   await writer.put("far/b", "kept", { subject: "ben" });
   await writer.erase("ann");
 
-  for (const prefix of ["near/", "far/"]) {
+  for (const [prefix, isArchive] of [
+    ["far/", false],
+    ["near/", true],
+    ["far/", true],
+  ] as const) {
     const page = await open(`${erasing.url}/ui#/browse?view=changes&prefix=${prefix}`);
+    // An archive reader cannot prove several entries together.
+    const declined = {
+      status: 409,
+      contentType: "application/problem+json",
+      body: problemOf("proof_unavailable"),
+    };
+    if (isArchive) await page.route(/ledger_tree/, (route) => route.fulfill(declined));
     await openDownload(page);
     expect(await saveRows(page)).toMatchObject([
       { key: `${prefix}a`, proven: "inclusion", erased: true },

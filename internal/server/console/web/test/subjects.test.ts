@@ -82,6 +82,21 @@ test("a name shows the holds in its tenants, which prevent its erasure", async (
   await seeText(page, "The name is held in the tenants clinic, shop");
 });
 
+test("an erasure reaches no tenant that its dialog has not named", async () => {
+  const { admin, openAdmin } = await startLedger(["clinic", "shop", "bank"]);
+  for (const tenant of ["clinic", "shop"]) await admin.put(`${tenant}/1`, "v", { subject: "bob" });
+  const page = await openAdmin();
+  await lookUp(page, "bob");
+  await prepareErasure(page);
+  await field(page, ONE_PERSON).check();
+  await admin.put("bank/1", "v", { subject: "bob" });
+
+  await press(page, "Erase");
+  await seeText(page, "nother tenant has this name now");
+  await seeText(page, "the tenants bank, clinic, shop");
+  expect((await admin.get("bank/1"))?.text()).toBe("v");
+});
+
 test("a name that only tenants have offers those tenants, also after its erasure", async () => {
   const { apps, openAdmin } = await startLedger(["clinic", "shop"]);
   for (const [tenant, app] of Object.entries(apps)) {

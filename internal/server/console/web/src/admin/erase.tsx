@@ -43,14 +43,24 @@ export function EraseDialog({ label, target, onConfirm, onClose }: Props) {
   const session = useSession();
   // The number of times that the node has asked for the user's statement, after all.
   const [demands, setDemands] = useState(0);
-  const { value, error } = useLoad(
-    (signal) => describeSubject(session, { ...target, writer_prefixes: true }, signal),
-    [demands],
-  );
+  const describe = (signal: AbortSignal) =>
+    describeSubject(session, { ...target, writer_prefixes: true }, signal);
+  const { value, error } = useLoad(describe, [demands]);
   const reach = error ? UNCHECKED : value && toReach(target, value);
   const needsStatement = !!reach && (demands > 0 || isAmbiguous(reach) || !!reach.incomplete);
 
   async function erase(): Promise<void> {
+    // The statement lets the node erase every tenant's subject, also one that is newer than the dialog.
+    if (needsStatement && !error) {
+      const now = toReach(target, await describe(new AbortController().signal));
+      if (now.erased.some((tenant) => !reach.erased.includes(tenant))) {
+        setDemands(demands + 1);
+        throw new Error(
+          "another tenant has this name now, so nothing was erased; check the list again",
+        );
+      }
+    }
+
     try {
       await onConfirm(needsStatement);
     } catch (error) {

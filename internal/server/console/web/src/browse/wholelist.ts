@@ -1,6 +1,6 @@
 // Reads all pages of a list with their values, and proves as much as the access key allows.
 
-import { type Client, IncompleteError, type IndexCoverage } from "scribe-ledger";
+import { type Client, IncompleteError, type IndexCoverage, UnprovableError } from "scribe-ledger";
 import { type Ledger, lacksListProof } from "../verify/ledger.js";
 import { mayOmitReadable, optionsOf } from "./matches.js";
 import { type Query, momentOf } from "./query.js";
@@ -20,6 +20,9 @@ const [BATCH_ROWS, BATCH_VALUE_BYTES] = [50, 1 << 20];
 /** How many successive entries of the ledger one request proves. */
 const BUNDLE_ENTRIES = 256n;
 
+type Selection = Pick<Query, "prefix" | "filter" | "op" | "fromTime" | "toTime"> & {
+  signal: AbortSignal;
+};
 type Rows = AsyncGenerator<Row, void>;
 
 /** Yields a list. Unless that is allowed, it throws an `IncompleteError` if values may be omitted. */
@@ -61,31 +64,51 @@ export async function* readWholeList(
 
 /** Yields the changes that the node selects, oldest first, and proves them page by page. */
 async function* readChanges(ledger: Ledger, query: Query, signal: AbortSignal): Rows {
-  const { plain, mayProveFeeds, mayReadValues } = ledger;
   const { prefix, filter, op, fromTime, toTime } = query;
   const selection = { prefix, filter, op, fromTime, toTime, signal };
   for (let from = 0n; ;) {
     const page = await collect(
-      plain.entries({ ...selection, from, limit: PAGE_ROWS, keysOnly: true }),
+      ledger.plain.entries({ ...selection, from, limit: PAGE_ROWS, keysOnly: true }),
     );
     if (page.length === 0) return;
 
-    const [first, last] = [page[0].seq, page[page.length - 1].seq];
-    const start = { from: first, keysOnly: !mayReadValues };
-    const rows = page.filter((row) => !isOwnRecord(row));
-    const listProven = (verified: Client) =>
-      pickRows(rows, verified.entries({ prefix, op, ...start, signal }));
-    const listPlain = () => plain.entries({ ...selection, ...start, limit: page.length });
-    // A full proof reads the records between the rows too. For few, distant rows, that costs more
-    // requests than one proof for each.
-    const isSparse = mayProveFeeds && (last - first) / BUNDLE_ENTRIES > page.length;
-    yield* isSparse
-      ? proveEach(ledger, listPlain(), signal)
-      : proveList(ledger, listProven, listPlain, signal);
+    const last = page[page.length - 1].seq;
+    yield* proveChanges(ledger, selection, page);
 
     if (page.length < PAGE_ROWS) return;
     from = last + 1n;
   }
+}
+
+/** Yields a page of changes with their values. A member proves them in one request. */
+async function* proveChanges(ledger: Ledger, selection: Selection, page: Row[]): Rows {
+  const { plain, verified, mayProveFeeds, mayReadValues } = ledger;
+  const { prefix, op, signal } = selection;
+  const [first, last] = [page[0].seq, page[page.length - 1].seq];
+  const start = { from: first, keysOnly: !mayReadValues };
+  const options = { ...selection, ...start, limit: page.length };
+
+  let hasBegun = false;
+  try {
+    for await (const row of (verified ?? plain).entries({ ...options, inclusionOnly: true })) {
+      hasBegun = true;
+      if (!isOwnRecord(row)) yield row;
+    }
+    return;
+  } catch (error) {
+    if (hasBegun || !(error instanceof UnprovableError)) throw error;
+  }
+
+  // An archive's proof reads the records between the rows too. For few, distant rows, that costs
+  // more requests than one proof for each.
+  const isSparse = mayProveFeeds && (last - first) / BUNDLE_ENTRIES > page.length;
+  const rows = page.filter((row) => !isOwnRecord(row));
+  const listProven = (client: Client) =>
+    pickRows(rows, client.entries({ prefix, op, ...start, signal }));
+  const listPlain = () => plain.entries(options);
+  yield* isSparse
+    ? proveEach(ledger, listPlain(), signal)
+    : proveList(ledger, listProven, listPlain, signal);
 }
 
 /** Yields the proven entries that the node has listed. Both lists are in seq order. */

@@ -5,6 +5,7 @@ import {
   type Guarantee,
   InconclusiveError,
   TrustStoreError,
+  UnavailableError,
   VerificationError,
 } from "scribe-ledger";
 import { href } from "../router.js";
@@ -60,6 +61,10 @@ export function Failure(props: { title: string; error: unknown; retry?: () => vo
         <Remedies retry={retry} />
       </Notice>
     );
+  }
+  if (error instanceof UnavailableError && error.cause instanceof TypeError) {
+    // The SDK would suspect CORS, which does not apply to the node's own console.
+    return <ErrorState {...props} error={`the node at ${location.host} did not respond`} />;
   }
   if (!(error instanceof VerificationError || error instanceof TrustStoreError)) {
     return <ErrorState {...props} />;
