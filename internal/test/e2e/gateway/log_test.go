@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -60,6 +61,11 @@ func TestLogReaderExits(t *testing.T) {
 	t.Parallel()
 	l := startLedger(t)
 	l.MustRun("put", "a", "0")
+
+	// Under nohup, a child would inherit that SIGHUP is ignored, unless its parent handles the signal.
+	hangups := make(chan os.Signal, 1)
+	signal.Notify(hangups, syscall.SIGHUP)
+	defer signal.Stop(hangups)
 
 	p, stdout := l.startPiped("gateway", "--listen", "127.0.0.1:0", "--verifier-key", l.verifier, "--state", filepath.Join(l.Dir, "state"))
 	p.Addr = strings.TrimPrefix(readLine(t, stdout), "listening on http://")
