@@ -53,6 +53,7 @@ test("values that are only on S3 are browsed, proven and erased", async () => {
   await go(page, "browse?prefix=bob");
   await rowOf(page, "Keys", "his secret").waitFor();
   await button(page, "Evidence").click();
+  await page.getByLabel("Include those keys").check();
   await button(page, "Continue").click();
   const evidence = await download(button(page, "Save as HTML"));
   await page.keyboard.press("Escape");
