@@ -199,7 +199,7 @@ func (c *Client) changeMembership(ctx context.Context, what string, of any) (out
 }
 
 // Health is the health of a node. It requires no access key, but a protected ledger returns the
-// details only to operators and admins.
+// details only to the roles monitor, maintainer, operator and admin.
 type Health struct {
 	Status string `json:"status"` // "ok", "degraded", "not_ready" or "failed"
 	NodeID uint64 `json:"node_id"`

@@ -14,7 +14,7 @@ import (
 // An AccessKey describes a credential for the ledger. It is unrelated to the keys of entries.
 type AccessKey struct {
 	Name string `json:"name"`
-	Role string `json:"role"` // reader, writer, auditor, confirmer, backup, expirer, maintainer, operator, provisioner or admin
+	Role string `json:"role"` // reader, writer, auditor, confirmer, backup, expirer, monitor, maintainer, operator, provisioner or admin
 	// Prefixes restricts the access key to entries with these key prefixes. Empty means the whole
 	// ledger.
 	Prefixes []string  `json:"prefixes,omitempty"`

@@ -212,15 +212,18 @@ func (az *authorization) checkSameRights(keys *access.Table, now time.Time) erro
 	return nil
 }
 
-// isOperator reports whether the caller is allowed to see operator-only details. It is used on
-// public routes.
-func (az *authorization) isOperator() bool {
+// hasPermission reports whether the caller of a public route has a permission.
+func (az *authorization) hasPermission(need access.Permission) bool {
+	if az.req.route.relayed {
+		return true // The member that relays the request has required access.Operate.
+	}
+
 	keys, err := az.keyTable(lastKeysAlways)
 	if err != nil || keys == nil {
 		return err == nil
 	}
 	who, err := authenticate(keys, az.req.Request, az.clusterTime())
-	return err == nil && who.May(access.Operate)
+	return err == nil && who.May(need)
 }
 
 // checkKey returns an error if key is outside the caller's prefixes. It must be called before any

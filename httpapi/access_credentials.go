@@ -102,6 +102,7 @@ var permissionNames = []struct {
 	{access.ReadStored, "read_stored"},
 	{access.Read, "read"},
 	{access.Write, "write"},
+	{access.Observe, "observe"},
 	{access.Operate, "operate"},
 	{access.AddMembers, "add_members"},
 	{access.BackUp, "back_up"},

@@ -121,10 +121,10 @@ func TestWhoami(t *testing.T) {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}
-	check(`{"protected":false,"permissions":["inspect","inspect_neighbors","inspect_all","read_stored","read","write","operate","add_members","back_up","administer","provision","expire"]}`)
+	check(`{"protected":false,"permissions":["inspect","inspect_neighbors","inspect_all","read_stored","read","write","observe","operate","add_members","back_up","administer","provision","expire"]}`)
 	ring := protectModel(t, m)
 	check(`{"protected":true,"permissions":[]}`)
-	check(`{"protected":true,"name":"maintainer","role":"maintainer","permissions":["operate"],"reserved_prefix":"scribe/audit/"}`, bearer(ring["maintainer"]))
+	check(`{"protected":true,"name":"maintainer","role":"maintainer","permissions":["observe","operate"],"reserved_prefix":"scribe/audit/"}`, bearer(ring["maintainer"]))
 	check(`{"protected":true,"name":"writer-own","role":"writer","prefixes":["own/"],"permissions":["inspect","read_stored","read","write"],"reserved_prefix":"scribe/audit/"}`,
 		bearer(ring["writer-own"]))
 	check(`{"protected":true,"name":"confirmer","role":"confirmer","permissions":["inspect","inspect_neighbors","inspect_all","read_stored"],"reserved_prefix":"scribe/audit/"}`,

@@ -23,7 +23,7 @@ func protectModel(t testing.TB, m *model) keyring {
 	ring := keyring{}
 	random := rand.NewChaCha8([32]byte{7})
 	for _, role := range []access.Role{access.Admin, access.Reader, access.Writer, access.Auditor, access.Operator, access.Maintainer,
-		access.Provisioner, access.Confirmer, access.Backup, access.Expirer} {
+		access.Provisioner, access.Confirmer, access.Backup, access.Expirer, access.Monitor} {
 		ring.addKey(t, m, random, access.Key{Name: string(role), Role: role})
 		if role.CanHavePrefixes() {
 			ring.addKey(t, m, random, access.Key{Name: string(role) + "-own", Role: role, Prefixes: []string{"own/"}})

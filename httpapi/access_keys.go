@@ -83,6 +83,9 @@ func (h keysHandler) addKey(c *call) error {
 	k.SetTenantDefaults()
 	c.auth.subject = k.Name
 	k.Extracts = len(k.Prefixes) > 0
+	if err := c.checkLevel(k.Role.Level(), "the role "+string(k.Role)); err != nil {
+		return err
+	}
 	secret, hash, err := req.resolveSecret()
 	if err != nil {
 		return err

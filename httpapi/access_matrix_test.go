@@ -14,7 +14,7 @@ import (
 const everybody = "everybody"
 
 // anyKey lists all access keys in a keyring.
-const anyKey = inspectorsAndOperators + " backup expirer provisioner"
+const anyKey = inspectorsAndOperators + " backup expirer monitor provisioner"
 
 const inspectorsAndOperators = "reader reader-own writer writer-own auditor auditor-own confirmer maintainer operator admin"
 
@@ -148,9 +148,9 @@ var accessMatrix = []struct{ request, body, in string }{
 	{"GET /v1/admin/reconcile", "", "admin"},
 	{"POST /v1/admin/reconcile", "{}", "admin"},
 	{"POST /cluster/transfer", `{"node_id":4}`, "maintainer operator admin"},
-	{"GET /metrics", "", "maintainer operator admin"},
+	{"GET /metrics", "", "monitor maintainer operator admin"},
 	{"GET /v1/admin/debug/log", "", "maintainer operator admin"},
-	{"GET /metrics/prometheus", "", "maintainer operator admin"},
+	{"GET /metrics/prometheus", "", "monitor maintainer operator admin"},
 
 	{"GET /v1/whoami", "", anyKey + " anonymous"},
 	{"GET /health", "", everybody},

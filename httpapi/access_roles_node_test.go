@@ -156,7 +156,7 @@ func TestJobRolesCoverTheWholeLedger(t *testing.T) {
 	root := startNode(t).as("root", "admin", "")
 	signup := root.as("signup", "provisioner", "")
 	signup.want(201, `POST /v1/admin/tenants {"name":"acme"}`)
-	for _, role := range []string{"confirmer", "backup", "expirer"} {
+	for _, role := range []string{"confirmer", "backup", "expirer", "monitor"} {
 		request := `POST /v1/admin/keys {"name":"job","role":"` + role + `"`
 		root.want(400, request+`,"prefixes":["a/"]}`).has("applies to the whole ledger")
 		for _, option := range []string{`"tenant":"acme"`, `"manage_subjects":true`, `"append_only":true`, `"neighbor_proofs":true`} {

@@ -47,9 +47,8 @@ func (h clusterHandler) confirmUpgrade(c *call) error {
 	})
 }
 
-// checkLevel rejects a request unless the cluster has reached the feature level of its route.
-func (c *call) checkLevel() error {
-	level := c.req.route.level
+// checkLevel rejects a request unless the cluster has reached the level that a feature needs.
+func (c *call) checkLevel(level uint16, feature string) error {
 	if level == 0 || c.backend.Status.Status().Level >= level {
 		return nil
 	}
@@ -60,5 +59,5 @@ func (c *call) checkLevel() error {
 	if c.backend.Status.Status().Level >= level {
 		return nil
 	}
-	return badRequest("this route requires a cluster at feature level " + strconv.Itoa(int(level)) + "; see scribe upgrade")
+	return badRequest(feature + " requires a cluster at feature level " + strconv.Itoa(int(level)) + "; see scribe upgrade")
 }

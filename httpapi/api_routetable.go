@@ -387,7 +387,7 @@ func (h clusterHandler) routes() []routeSpec {
 func (h healthHandler) routes() []routeSpec {
 	on := bind(h.withBackend)
 	return []routeSpec{
-		// /health and /readyz show more detail to operators.
+		// /health and /readyz show more detail with access.Observe.
 		{pattern: "GET /health", class: classHealth, handler: on(healthHandler.getHealth),
 			needs: anyOf(access.Nothing), homeName: "health", whileClosed: true,
 			params:       paramNames("probe_keys"),
@@ -397,10 +397,10 @@ func (h healthHandler) routes() []routeSpec {
 		{pattern: "GET /livez", class: classHealth, handler: on(healthHandler.getLiveness),
 			needs: anyOf(access.Nothing), probe: true, common: true, whileClosed: true},
 		{pattern: "GET /metrics", class: classMetrics, handler: on(healthHandler.getMetricsSummary),
-			needs: anyOf(access.Operate), lastKeys: lastKeysAlways, homeName: "metrics", whileClosed: true,
+			needs: anyOf(access.Observe), lastKeys: lastKeysAlways, homeName: "metrics", whileClosed: true,
 			relayedTypes: map[string]string{"/metrics": mediaJSON}},
 		{pattern: "GET /metrics/prometheus", class: classMetrics, handler: on(healthHandler.getMetricsText),
-			needs: anyOf(access.Operate), lastKeys: lastKeysAlways, whileClosed: true,
+			needs: anyOf(access.Observe), lastKeys: lastKeysAlways, whileClosed: true,
 			relayedTypes: map[string]string{"/metrics/prometheus": "text/plain; charset=utf-8"}},
 		{pattern: "GET /", class: classHome, handler: on(healthHandler.getHome),
 			needs: anyOf(access.AnyKey), whileClosed: true},

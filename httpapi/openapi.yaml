@@ -2401,7 +2401,7 @@ components:
        description: Also remove every local file that is eligible for eviction.}
     probe_keys:
       {name: probe_keys, in: query, schema: {$ref: '#/components/schemas/Flag'},
-       description: 'Before /health responds, probe the key service and wait up to 2 seconds for the result, which is reused for 10 seconds. It has no effect for a caller who sees only the public fields.'}
+       description: 'Before /health responds, probe the key service and wait up to 2 seconds for the result, which is reused for 10 seconds. It has no effect below the role maintainer.'}
     rejected_seq:
       {name: seq, in: query, schema: {type: integer, format: int64, minimum: 0},
        description: Not supported on this route; rejected with 400.}
@@ -2471,7 +2471,7 @@ components:
     Subject: {type: string, minLength: 1, maxLength: 255}
     Tenant: {type: string, pattern: '^[A-Za-z0-9][A-Za-z0-9._@-]{0,63}$'}
     SubjectID: {type: string, pattern: '^[0-9a-f]{32}$'}
-    Role: {type: string, enum: [reader, writer, auditor, confirmer, backup, expirer, maintainer, operator, provisioner, admin]}
+    Role: {type: string, enum: [reader, writer, auditor, confirmer, backup, expirer, monitor, maintainer, operator, provisioner, admin]}
     Code:
       type: string
       enum: [bad_request, key_empty, key_too_long, unauthenticated, forbidden, key_not_found, version_not_found, no_route,
@@ -3541,7 +3541,7 @@ components:
         expires: {type: string, format: date-time}
         permissions:
           type: array
-          description: Any of inspect, inspect_neighbors, inspect_all, read_stored, read, write, operate, add_members, back_up, administer, provision and expire. With read_stored but not read, the caller cannot decrypt values that have a subject.
+          description: Any of inspect, inspect_neighbors, inspect_all, read_stored, read, write, observe, operate, add_members, back_up, administer, provision and expire. With read_stored but not read, the caller cannot decrypt values that have a subject.
           items: {type: string}
         reserved_prefix: {type: string, description: The prefix of the ledger's own entries. Absent for an anonymous caller.}
     AccessKeys:
@@ -3805,12 +3805,12 @@ components:
           items: {type: string}
         settings:
           type: object
-          description: The settings that should be the same on all members, by name. A path is only set or unset.
+          description: The settings that should be the same on all members, by name. A path is only set or unset. Absent for the role monitor.
           additionalProperties: {type: string}
         key_probe:
           type: string
           enum: [available, running, finished]
-          description: Present if the node has a key service that may be probed. With probe_keys, it is running, or finished once conditions has the result.
+          description: Present if the node has a key service that the caller may probe. With probe_keys, it is running, or finished once conditions has the result.
         conditions:
           type: array
           description: One entry for each code that applies

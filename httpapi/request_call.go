@@ -140,7 +140,7 @@ func (c *call) runHandler() error {
 		c.body.unread = c.req.ContentLength != 0
 		return err
 	}
-	if err := c.checkLevel(); err != nil {
+	if err := c.checkLevel(c.req.route.level, "this route"); err != nil {
 		return err
 	}
 	return c.req.route.handler(c)

@@ -10,6 +10,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/condition"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/runbook"
+	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
@@ -131,13 +132,14 @@ func certificateOf(c Certificate) *certificateJSON {
 // getHealth serves /health. It responds with 503 if the node cannot serve requests. A node that
 // serves despite a fault is reported as degraded with status 200.
 func (h healthHandler) getHealth(c *call) error {
-	isOperator := c.req.route.relayed || c.auth.isOperator()
+	// A monitor only observes, so it neither causes requests to the key service nor sees settings.
+	isOperator := c.auth.hasPermission(access.Operate)
 	var keyProbe string
 	if isOperator {
 		keyProbe = h.probeKeys(c) // first, so that the conditions include its result
 	}
 	n := readConditions(h.backend.Status, h.opt)
-	s, access, now := &n.node, n.access, n.clock
+	s, ports, now := &n.node, n.access, n.clock
 	status, body := n.health()
 	body.Region = h.opt.Region
 	if s.ClusterID != "" {
@@ -154,12 +156,14 @@ func (h healthHandler) getHealth(c *call) error {
 	if status != http.StatusOK {
 		c.resp.head.add("Retry-After", "1")
 	}
-	if !isOperator {
+	if !isOperator && !c.auth.hasPermission(access.Observe) {
 		return c.resp.encodeJSON(status, body.publicHealthJSON)
 	}
-	body.KeyProbe = keyProbe
+	if isOperator {
+		body.KeyProbe = keyProbe
+		body.Settings = h.opt.SharedSettings
+	}
 	body.Runbook = runbook.For(body.Code).LinkFor(body.Detail)
-	body.Settings = h.opt.SharedSettings
 	for _, p := range n.problems() {
 		if p.Code == condition.JobFailing {
 			body.FailingJobs = append(body.FailingJobs, p.Message)
@@ -179,15 +183,15 @@ func (h healthHandler) getHealth(c *call) error {
 	if !s.LastBackup.IsZero() {
 		body.Backup = &backupJSON{s.LastBackup.Format(time.RFC3339), s.BackupAge.Seconds()}
 	}
-	body.Open, body.OpenRunbook = access.Open, runbook.OpenPort.LinkFor(access.Open)
-	body.Certificate, body.Cluster = certificateOf(access.Client), certificateOf(access.Cluster)
+	body.Open, body.OpenRunbook = ports.Open, runbook.OpenPort.LinkFor(ports.Open)
+	body.Certificate, body.Cluster = certificateOf(ports.Client), certificateOf(ports.Cluster)
 	return c.resp.encodeJSON(status, body)
 }
 
 // getReadiness serves /readyz, which is intended for load balancers.
 func (h healthHandler) getReadiness(c *call) error {
 	status, body := readConditions(h.backend.Status, h.opt).health()
-	all := c.auth.isOperator()
+	all := c.auth.hasPermission(access.Observe)
 	switch {
 	case h.draining.Load():
 		return &problem{status: http.StatusServiceUnavailable, code: codeNotReady,

@@ -24,6 +24,7 @@ func TestOnlyOperatorsProbeKeys(t *testing.T) {
 	for _, request := range probing {
 		doRequest(api, request, "")
 		doRequest(api, request, "", bearer(keys["writer"]))
+		doRequest(api, request, "", bearer(keys["monitor"]))
 	}
 	for _, path := range []string{"/health", "/health?probe_keys=0", "/readyz?probe_keys=1", "/cluster/relay/1/health"} {
 		doRequest(api, "GET "+path, "", maintainer).wantStatus(t, 200)

@@ -33,7 +33,8 @@ Roles:
   confirmer    runs and confirms audits, but cannot decrypt subjects' values
   backup       takes backups, and lists the erased and held subjects
   expirer      runs scribe tenant expire, and can do nothing else
-  maintainer   reads metrics and manages the members, but cannot read data
+  monitor      reads metrics and health, and can do nothing else
+  maintainer   also reads logs and manages the members, but cannot read data
   operator     does the same, and adds members
   provisioner  creates tenants, and manages those and their access keys
   admin        does all of the above, and manages all access keys

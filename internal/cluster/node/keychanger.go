@@ -60,6 +60,8 @@ type keyChanger struct {
 	clock     *clusterClock
 	submitter *submitter
 	reads     *readIndexer
+
+	requireLevel func(level uint16, feature string) error
 }
 
 // changeAccessKeys implements [Node.ChangeKeys].
@@ -119,6 +121,10 @@ func (kc *keyChanger) prepareChange(principal string, change func(*access.Table)
 		} else if err != nil {
 			return nil, err
 		}
+	}
+
+	if err := kc.requireLevel(c.Role.Level(), "access keys with the role "+string(c.Role)); err != nil {
+		return nil, err
 	}
 	return kc.newReservedProposal(principal, c)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/membership"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
@@ -215,6 +216,27 @@ func TestNextLevelWaitsForConfirmation(t *testing.T) {
 		expectLevel(c, nextLevel, nodeapi.UpgradeDone)
 	}
 	testkit.NoError(t, useFeature())
+}
+
+func TestMonitorKeyWaitsForConfirmation(t *testing.T) {
+	c := newOlderCluster(t, 3)
+	expectLevel(c, identity.Floor, nodeapi.UpgradeUnconfirmed)
+	add := func(role access.Role) error {
+		key := access.Key{Name: string(role), Role: role, Secrets: []access.Secret{{SHA256: access.Hash{role[0]}}}}
+		_, err := c.AwaitOutcome(c.Leader().Driver().BeginKeys("admin", time.Time{}, func(keys *access.Table) (access.Change, error) {
+			return keys.Add(key, "", time.Unix(0, 0))
+		}))
+		return err
+	}
+	testkit.NoError(t, add(access.Admin))
+
+	if err := add(access.Monitor); !strings.Contains(fmt.Sprint(err), "scribe upgrade confirm") {
+		t.Fatalf("before the confirmation: %v", err)
+	}
+
+	testkit.NoError(t, c.AwaitChange(c.Leader().Driver().BeginChange(membership.Confirm, 0, time.Time{})))
+	expectLevel(c, identity.Level, nodeapi.UpgradeDone)
+	testkit.NoError(t, add(access.Monitor))
 }
 
 func TestPolicyConfirmsNextLevel(t *testing.T) {

@@ -108,6 +108,7 @@ func (n *Node) createComponents() {
 	}
 	n.keyChanger = &keyChanger{
 		opts: &n.opts, ledger: n.ledger, signer: n.signer, clock: n.clock, submitter: n.submitter, reads: n.reads,
+		requireLevel: n.RequireLevel,
 	}
 	n.indexChanger = &indexChanger{
 		opts: &n.opts, ledger: n.ledger, submitter: n.submitter, reads: n.reads, keys: n.keyChanger,

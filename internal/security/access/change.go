@@ -16,6 +16,8 @@ type Change struct {
 	Value  []byte // nil deletes
 	// Revoked has the entry keys of access keys that are deleted along with the record of their tenant.
 	Revoked [][]byte
+	// Role is that of the access key in Value, if any. It decides which feature level the change needs.
+	Role Role
 }
 
 // Errors for changes that conflict with the table. Other errors describe an invalid access key.
@@ -202,7 +204,7 @@ func (t *Table) findKey(name string) (*parsedKey, error) {
 
 func newChange(prefix string, revision uint64, k *Key) (Change, error) {
 	value, err := k.encode()
-	return Change{Prefix: prefix, Basis: revision, Key: entryKey(prefix, k.Name), Value: value}, err
+	return Change{Prefix: prefix, Basis: revision, Key: entryKey(prefix, k.Name), Value: value, Role: k.Role}, err
 }
 
 func entryKey(prefix, name string) []byte { return []byte(prefix + KeysSubprefix + name) }

@@ -14,7 +14,8 @@ const (
 	Auditor     Role = "auditor"     // reads proofs, checkpoints, and entries without their values
 	Confirmer   Role = "confirmer"   // reads the whole ledger as it is stored, and confirms audits
 	Backup      Role = "backup"      // takes backups, and lists the erased and held subjects
-	Maintainer  Role = "maintainer"  // reads metrics and health, runs admin tasks, manages existing members
+	Monitor     Role = "monitor"     // reads metrics and health
+	Maintainer  Role = "maintainer"  // a monitor that also reads logs, runs admin tasks and manages existing members
 	Operator    Role = "operator"    // a maintainer that also adds members, each of which receives all data
 	Admin       Role = "admin"       // manages access keys, and therefore has every permission
 	Provisioner Role = "provisioner" // creates tenants on new prefixes, and manages those tenants
@@ -22,16 +23,28 @@ const (
 )
 
 // RoleNames lists all roles, for help texts and errors.
-const RoleNames = "reader, writer, auditor, confirmer, backup, expirer, maintainer, operator, provisioner or admin"
+const RoleNames = "reader, writer, auditor, confirmer, backup, expirer, monitor, maintainer, operator, provisioner or admin"
 
 // Roles returns all roles.
 func Roles() []Role {
-	return []Role{Reader, Writer, Auditor, Confirmer, Backup, Expirer, Maintainer, Operator, Provisioner, Admin}
+	return []Role{Reader, Writer, Auditor, Confirmer, Backup, Expirer, Monitor, Maintainer, Operator, Provisioner, Admin}
 }
 
 // CanHavePrefixes reports whether an access key with this role can be restricted to prefixes. A
 // confirmer and a backup cannot, because an audit and a backup cover the whole ledger.
 func (r Role) CanHavePrefixes() bool { return r == Reader || r == Writer || r == Auditor }
+
+// monitorLevel is the feature level that adds the role Monitor.
+const monitorLevel = 11
+
+// Level returns the feature level that a cluster needs before an access key can have the role, or 0 if
+// every member knows the role. An older member would reject the key that the others accept.
+func (r Role) Level() uint16 {
+	if r == Monitor {
+		return monitorLevel
+	}
+	return 0
+}
 
 // ParseRole parses a role name, ignoring case.
 func ParseRole(s string) (Role, error) {
@@ -56,7 +69,8 @@ const (
 	Write                                  // puts and deletes
 	InspectNeighbors                       // Inspect, for proofs that reveal the keys next to the requested ones
 	InspectAll                             // Inspect, for data that reveals keys anywhere in the ledger
-	Operate                                // existing members, metrics, admin tasks
+	Observe                                // metrics, and the details of health
+	Operate                                // existing members, logs, settings, admin tasks
 	AddMembers                             // joins and member addresses; a member receives all data
 	BackUp                                 // snapshots, the wrapped subject keys, and the list of erased and held subjects
 	Administer                             // access key management
@@ -74,8 +88,9 @@ var grants = map[Role][]Permission{
 	Confirmer:   {Nothing, AnyKey, Inspect, InspectNeighbors, InspectAll, ReadStored},
 	Backup:      {Nothing, AnyKey, BackUp},
 	Expirer:     {Nothing, AnyKey, Expire},
-	Maintainer:  {Nothing, AnyKey, Operate},
-	Operator:    {Nothing, AnyKey, Operate, AddMembers},
-	Admin:       {Nothing, AnyKey, Inspect, InspectNeighbors, InspectAll, ReadStored, Read, Write, Operate, AddMembers, BackUp, Administer, Provision, Expire},
+	Monitor:     {Nothing, AnyKey, Observe},
+	Maintainer:  {Nothing, AnyKey, Observe, Operate},
+	Operator:    {Nothing, AnyKey, Observe, Operate, AddMembers},
+	Admin:       {Nothing, AnyKey, Inspect, InspectNeighbors, InspectAll, ReadStored, Read, Write, Observe, Operate, AddMembers, BackUp, Administer, Provision, Expire},
 	Provisioner: {Nothing, AnyKey, Provision},
 }

@@ -41,7 +41,7 @@ var stateRoutes = []struct {
 		POST /v1/proof/erasure,
 		GET /checkpoint, GET /checkpoint/key/changes, GET /tile/{tile}, POST /v1/proof/audit`},
 	{needsCurrentKeys, "reader writer auditor confirmer maintainer operator admin", "GET /v1/manifest, GET /v1/segments, GET /v1/index, GET /v1/accounts, GET /v1/audits"},
-	{needsCurrentKeys, "reader writer auditor confirmer backup expirer maintainer operator provisioner admin", "GET /v1/openapi.yaml, GET /"},
+	{needsCurrentKeys, "reader writer auditor confirmer backup expirer monitor maintainer operator provisioner admin", "GET /v1/openapi.yaml, GET /"},
 	{needsCurrentKeys, "provisioner admin", `GET /v1/admin/keys, POST /v1/admin/keys, DELETE /v1/admin/keys/{name}, POST /v1/admin/keys/{name}/rotate,
 		GET /v1/admin/tenants, POST /v1/admin/tenants, GET /v1/admin/tenants/{name}, POST /v1/admin/tenants/{name}/close`},
 	{needsCurrentKeys, "maintainer operator admin", `POST /v1/admin/seal, POST /v1/admin/compact, POST /v1/admin/tier,
@@ -57,7 +57,8 @@ var stateRoutes = []struct {
 		POST /v1/admin/keystore/rotate, POST /v1/admin/keystore/sweep, POST /v1/admin/keystore/loss, POST /v1/admin/stores/take,
 		GET /v1/admin/stores, POST /v1/admin/checklist, POST /v1/admin/expiry/resume,
 		POST /v1/admin/tenants/{name}/hold, POST /v1/admin/tenants/{name}/release, POST /v1/admin/tenants/{name}/retention`},
-	{monitoring, "maintainer operator admin", `GET /metrics, GET /metrics/prometheus, GET /cluster/status, GET /cluster/members,
+	{monitoring, "monitor maintainer operator admin", "GET /metrics, GET /metrics/prometheus"},
+	{monitoring, "maintainer operator admin", `GET /cluster/status, GET /cluster/members,
 		GET /cluster/leader, GET /cluster/diagnosis, GET /cluster/relay/{target}, GET /v1/admin/tier, GET /v1/admin/debug/{part}`},
 	{regionRecovery, "admin", "POST /cluster/failover, GET /v1/admin/failback, POST /v1/admin/failback"},
 	{tailRecovery, "admin", "GET /v1/admin/tail/{cluster}"},
@@ -270,7 +271,7 @@ func TestStateMatrix(t *testing.T) {
 			}
 			for role, secret := range secrets {
 				_, body := s.AskWithKey(secret, "GET", "/health")
-				if want := st.expect(monitoring, "maintainer operator admin", role) == "admitted"; strings.Contains(body, `"term"`) != want {
+				if want := st.expect(monitoring, "monitor maintainer operator admin", role) == "admitted"; strings.Contains(body, `"term"`) != want {
 					t.Errorf("/health with role %q: %s", role, body)
 				}
 			}

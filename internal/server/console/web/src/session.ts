@@ -10,6 +10,7 @@ export type Permission =
   | "read_stored" // values without decryption, which the console does not show
   | "read"
   | "write"
+  | "observe" // metrics and health, which are not enough for any page
   | "operate"
   | "add_members"
   | "back_up"

@@ -80,6 +80,9 @@ test("a role sees only the pages that it may use", async () => {
     expect(await page.getByRole("heading", { name: "Access keys" }).count()).toBe(0);
     await page.getByRole("button", { name: "Sign out" }).click();
   }
+
+  await signIn(page, await addKey(ledger, { name: "prometheus", role: "monitor" }, adminKey));
+  await page.getByText("The role monitor cannot use the console").waitFor();
   expect(rejected).toEqual([]);
 });
 

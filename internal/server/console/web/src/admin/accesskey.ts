@@ -25,6 +25,7 @@ export const ROLES: Record<string, { summary: string; hasPrefixes?: boolean }> =
   auditor: { summary: "Reads proofs and entries, but no values.", hasPrefixes: true },
   confirmer: { summary: "Audits and confirms the ledger. It cannot decrypt subjects' values." },
   backup: { summary: "Takes backups, and lists the erased and held subjects." },
+  monitor: { summary: "Reads metrics and health, and nothing else." },
   maintainer: { summary: "Monitors and maintains the cluster. It cannot read data." },
   operator: { summary: "A maintainer that also adds members, which receive all data." },
   provisioner: { summary: "Creates tenants on unused prefixes, and manages only those tenants." },

@@ -200,5 +200,6 @@ function KeyTable({ keys, ask }: { keys: AccessKey[]; ask(asking: Asking): void 
 /** Returns the scope of an access key that has no prefixes. */
 function describeScope({ role }: AccessKey): string {
   if (role === "provisioner") return "Its own tenants";
+  if (role === "monitor") return "Metrics and health";
   return role === "expirer" ? "Tenants with a retention" : "Whole ledger";
 }
