@@ -33,6 +33,7 @@ func renderPage() string {
 	b.WriteString(strings.ReplaceAll(pageHead, "'", "`"))
 	c := Default()
 	section := ""
+	helpByKey := map[string]string{}
 	for _, f := range schemaFields(&c) {
 		if s := strings.TrimSuffix(f.key, "."+lastPart(f.key)); s != section {
 			section = s
@@ -51,9 +52,34 @@ func renderPage() string {
 			text = "empty"
 		}
 		fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s |\n", lastPart(f.key), strings.Join(names, "<br>"), text,
-			f.to.describeValid(), f.help)
+			typeNames.Replace(f.to.describeValid()), describeOnce(f.key, f.help, helpByKey))
+		helpByKey[f.key] = f.help
 	}
 	return b.String()
+}
+
+// typeNames replaces the syntax that an error message spells out with the name of its type, which
+// the head of the page explains once.
+var typeNames = strings.NewReplacer(
+	`a number of bytes or a size such as "64MiB", at least 0`, "a size",
+	`a number of bytes or a size such as "64MiB", at least`, "a size of at least",
+	`a number of bytes or a size such as "64MiB",`, "a size",
+	`a duration such as "1m30s", from 0s to 876000h`, "a duration",
+	`a duration such as "1m30s",`, "a duration",
+	"a whole number", "an integer",
+	"true or false", "a boolean",
+	"the path of a PEM file", "a PEM file",
+	"the path of a file", "a file",
+	"the path of a directory", "a directory",
+)
+
+// describeOnce returns help, or a link to [tier.s3] if key is in [erasure.s3] and has the same help.
+func describeOnce(key, help string, helpByKey map[string]string) string {
+	name, isKeyStore := strings.CutPrefix(key, "erasure.s3.")
+	if isKeyStore && helpByKey["tier.s3."+name] == help {
+		return "as in [`tier.s3`](#tiers3)"
+	}
+	return help
 }
 
 // pageHead uses apostrophes in place of backquotes.
@@ -88,11 +114,11 @@ The file is UTF-8, or UTF-16 with a byte-order mark. No-break spaces and zero-wi
 | type | syntax |
 |---|---|
 | size | '4096' (bytes), '"64MiB"', '"64M"', '"1.5G"'. K, M, G, T and KiB, MiB, GiB, TiB are powers of 1,024; KB, MB, GB, TB are powers of 1,000 |
-| duration | '"500ms"', '"5min"', '"1h 30m"', '"1d"', '"2 weeks"', '0'. A bare '300' is seconds. The durations in '[raft]', 'replace_after', 'scrub_interval', 'object_lock_retention' and 'delete_after' require a unit |
+| duration | '"500ms"', '"5min"', '"1h 30m"', '"1d"', '"2 weeks"', '0', up to 876000h. A bare '300' is seconds. The durations in '[raft]', 'replace_after', 'scrub_interval', 'object_lock_retention' and 'delete_after' require a unit |
 | choice | case-insensitive: '"INFO"', '"S3"' |
 | boolean | 'true' or 'false'; in variables also '1', '0', 'yes', 'no', 'on', 'off' |
 | list | '["a", "b"]' or '"a,b"' |
-| path | a leading '~/' expands to the home directory. If the path already exists under a directory literally named '~', it is not expanded |
+| file, directory | a leading '~/' expands to the home directory. If the path already exists under a directory literally named '~', it is not expanded |
 | 'tier.s3.prefix' | with or without surrounding slashes |
 
 [scribe.example.toml](scribe.example.toml) lists every key with its default.
