@@ -154,3 +154,35 @@ func TestHelpTopics(t *testing.T) {
 		}
 	}
 }
+
+func TestHelpRejectsUnknownTopics(t *testing.T) {
+	_, c := newTestCLI(t)
+	for words, want := range map[string]string{
+		"verificaton":  `"verificaton" (did you mean "verification"?);`,
+		"statment":     `"statment" (did you mean "statement"?);`,
+		"gett":         `"gett" (did you mean "get"?);`,
+		"audi":         `"audi" (did you mean "audit" or "auditing"?);`,
+		"key ad":       `"key ad" (did you mean "key add"?);`,
+		"key proofs":   `"key proofs";`,
+		"refrigerator": `"refrigerator";`,
+	} {
+		code, out, stderr := c.run(strings.Fields("help " + words)...)
+		if code != exitUsage || out != "" || !strings.Contains(stderr, "unknown help topic "+want) {
+			t.Errorf("scribe help %s: exit %d, output %q, error %q; want a usage error with %s", words, code, out, stderr, want)
+		}
+	}
+}
+
+func TestHelpAcceptsEveryCommand(t *testing.T) {
+	_, c := newTestCLI(t)
+	for _, cmd := range listCommands(newHelpRoot()) {
+		path := strings.Fields(cmd.CommandPath())[1:]
+		if out := c.mustRun(append([]string{"help"}, path...)...); !strings.Contains(out, cmd.Example) {
+			t.Errorf("scribe help %q prints another help:\n%s", path, out)
+		}
+	}
+
+	if c.mustRun("help", "put", "greeting") != c.mustRun("help", "put") {
+		t.Error("scribe help put does not ignore the command's arguments")
+	}
+}

@@ -1,6 +1,9 @@
 package main
 
 import (
+	"fmt"
+	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -21,6 +24,7 @@ fails, and 1 if it could not be completed, as when the server is behind.`
 // as commands, so that a mistake such as "scribe archives" would succeed.
 func addHelpTopics(help *cobra.Command) {
 	help.AddCommand(newArchivesTopic(), newAuditingTopic(), newProofsTopic(), newVerificationTopic())
+	help.Args = checkHelpArgs
 
 	completeCommand := help.ValidArgsFunction
 	help.ValidArgsFunction = func(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
@@ -32,6 +36,54 @@ func addHelpTopics(help *cobra.Command) {
 		}
 		return names, directive
 	}
+}
+
+// checkHelpArgs rejects words that name no command or topic, and suggests similar ones. Cobra would
+// print the help of the last command that it knows, and succeed.
+func checkHelpArgs(help *cobra.Command, args []string) error {
+	// Find's error only repeats that the first of the remaining words is unknown.
+	known, remaining, _ := help.Root().Find(args)
+	if len(remaining) == 0 || !known.HasSubCommands() {
+		// Words after a complete command are its arguments, as in "scribe help put greeting".
+		return nil
+	}
+
+	candidates := known.Commands()
+	if !known.HasParent() {
+		candidates = slices.Concat(candidates, help.Commands())
+	}
+	path := strings.Fields(known.CommandPath())[1:]
+	quote := func(name string) string {
+		return strconv.Quote(strings.Join(slices.Concat(path, []string{name}), " "))
+	}
+
+	var suggestions []string
+	for _, name := range listSimilarNames(candidates, remaining[0]) {
+		suggestions = append(suggestions, quote(name))
+	}
+	if len(suggestions) == 0 {
+		return fmt.Errorf("unknown help topic %s", quote(remaining[0]))
+	}
+	return fmt.Errorf("unknown help topic %s (did you mean %s?)", quote(remaining[0]), strings.Join(suggestions, " or "))
+}
+
+// listSimilarNames returns the names of the commands and topics that start with typed, or else of
+// those that need the fewest edits, up to two.
+func listSimilarNames(candidates []*cobra.Command, typed string) []string {
+	// Cobra suggests only commands that can run, so each candidate gets a stand-in that can.
+	standIns := &cobra.Command{}
+	for _, cmd := range candidates {
+		standIns.AddCommand(&cobra.Command{Use: cmd.Name(), Hidden: cmd.Hidden, Run: func(*cobra.Command, []string) {}})
+	}
+
+	const maxEdits = 2
+	for edits := range maxEdits + 1 {
+		standIns.SuggestionsMinimumDistance = edits
+		if names := standIns.SuggestionsFor(typed); len(names) > 0 {
+			return names
+		}
+	}
+	return nil
 }
 
 // referToTopics names topics in the last line of the description of cmd. The generator of the man
