@@ -94,6 +94,12 @@ for (const [query, wanted] of Object.entries({
   "lost quorum": /(runbook|disaster).html#a-majority-is-lost$/,
   "rotate master key": /operations\/keys-at-rest.html#rotate-the-master-key$/,
   GDPR: /guides\/erasure.html$/,
+  "authorization capture": /guides\/transfers.html#hold-money$/,
+  "freeze account": /guides\/transfers.html#freeze-an-account$/,
+  refund: /guides\/transfers.html#refunds-and-chargebacks$/,
+  "unit test": /guides\/(python|typescript|embedded).html#unit-test-/,
+  pytest: /guides\/python.html#unit-test-your-application$/,
+  Django: /guides\/python.html#use-django$/,
   // These are the commands that have the flag.
   "--keys-only": /commands\/scribe-(range|entries|watch|index-query).html#flags$/,
 })) {
