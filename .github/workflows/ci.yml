@@ -28,7 +28,8 @@ jobs:
           fetch-depth: 0 # the checks build earlier releases
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: "1.27"
+          check-latest: true # a tool's module can require a later patch than go.mod
       - uses: actions/setup-java@v6
         with:
           distribution: temurin

@@ -17,5 +17,6 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: "1.27"
+          check-latest: true # a tool's module can require a later patch than go.mod
       - run: .ci/nightly 300

@@ -25,7 +25,8 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: "1.27"
+          check-latest: true # a tool's module can require a later patch than go.mod
       - uses: actions/setup-node@v5
         with:
           node-version: 26
