@@ -1,12 +1,15 @@
 package masterkey
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os/exec"
 	"regexp"
 	"strings"
+	"syscall"
 	"time"
 )
 
@@ -15,7 +18,14 @@ const (
 	maxStderrBytes = 1 << 10
 	// pipeTimeout is how long a process that the command has left behind may keep its output open.
 	pipeTimeout = time.Second
+	// statusNotExecutable is the exit status of a shell that has found a program, but cannot run it.
+	statusNotExecutable = 126
 )
+
+// capabilityHint explains EPERM from exec: Linux does not start a program whose file capability is
+// outside the bounding set, which the shipped systemd unit empties.
+const capabilityHint = "if getcap shows that the program has a file capability, as the packaged vault does, " +
+	"run systemctl edit scribe and allow it under [Service], as in CapabilityBoundingSet=CAP_IPC_LOCK"
 
 // possibleKey matches text that is long enough to be a key in base64 or in hexadecimal. A script
 // that traces its commands prints the key on standard error too.
@@ -44,9 +54,23 @@ func runCommand(ctx context.Context, args []string) (string, error) {
 	// A command may leave an agent running, which inherits the pipes.
 	hasSucceeded := cmd.ProcessState != nil && cmd.ProcessState.Success()
 	if !hasSucceeded {
-		return "", fmt.Errorf("%s has failed: %w%s", args[0], cmp.Or(context.Cause(ctx), err), quoteStderr(stderr))
+		failure := fmt.Errorf("%s has failed: %w%s", args[0], cmp.Or(context.Cause(ctx), err), quoteStderr(stderr))
+		if isExecForbidden(err, stderr.data) {
+			return "", fmt.Errorf("%w; %s", failure, capabilityHint)
+		}
+		return "", failure
 	}
 	return string(stdout.data), nil
+}
+
+// isExecForbidden reports whether the kernel has rejected a program with EPERM. The program is either
+// the command itself, or one that the command's shell has tried to run.
+func isExecForbidden(err error, stderr []byte) bool {
+	exit, hasExited := errors.AsType[*exec.ExitError](err)
+	if hasExited {
+		return exit.ExitCode() == statusNotExecutable && bytes.Contains(stderr, []byte("not permitted"))
+	}
+	return errors.Is(err, syscall.EPERM)
 }
 
 // quoteStderr returns the start of a command's standard error as the end of a one-line message.

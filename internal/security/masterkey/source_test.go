@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -128,6 +129,26 @@ func TestCommandErrorsHaveNoKey(t *testing.T) {
 		wantError(t, err, want)
 		if err != nil && strings.Contains(err.Error(), key[:8]) {
 			t.Errorf("%s: %v", script, err)
+		}
+	}
+}
+
+func TestForbiddenProgramGetsHint(t *testing.T) {
+	for script, wantsHint := range map[string]bool{
+		`echo "sh: 2: vault: Operation not permitted" >&2; exit 126`: true,
+		`echo "sh: 2: vault: Permission denied" >&2; exit 126`:       false,
+		`echo "decryption is not permitted" >&2; exit 2`:             false,
+	} {
+		_, err := runCommand(t.Context(), []string{"sh", "-c", script})
+		if err == nil || strings.Contains(err.Error(), "CapabilityBoundingSet=CAP_IPC_LOCK") != wantsHint {
+			t.Errorf("%s: %v", script, err)
+		}
+	}
+
+	for errno, want := range map[syscall.Errno]bool{syscall.EPERM: true, syscall.EACCES: false} {
+		err := &os.PathError{Op: "fork/exec", Path: "vault", Err: errno}
+		if isExecForbidden(err, nil) != want {
+			t.Errorf("%v: want %v", err, want)
 		}
 	}
 }
