@@ -16,14 +16,26 @@ import (
 	"github.com/scribe-ledger/scribe/internal/server/httpserver"
 )
 
-// checkMetricsAddress rejects addresses that other machines could reach. The metrics are for a
-// local scraper.
+// checkMetricsAddress returns a usage error unless address has the form host:port. Any host is allowed,
+// because the metrics have only counts and times, and nothing that names a key, a tenant or a server.
 func checkMetricsAddress(address string) error {
-	host, _, err := net.SplitHostPort(address)
-	if ip := net.ParseIP(host); err != nil || (host != "localhost" && (ip == nil || !ip.IsLoopback())) {
-		return &usageError{fmt.Sprintf("--metrics %s is not a loopback address with a port; use 127.0.0.1:9101", address)}
+	_, port, err := net.SplitHostPort(address)
+	if err != nil || port == "" {
+		return &usageError{fmt.Sprintf("--metrics %s is not an address with a port; use 127.0.0.1:9101, or :9101 for all interfaces", address)}
 	}
 	return nil
+}
+
+// newMetricsHostPolicy returns the names under which the metrics are served. address is the value of
+// --metrics, and bound is the listener's address.
+func newMetricsHostPolicy(address string, bound net.IP) *httpapi.HostPolicy {
+	if bound.IsLoopback() {
+		// A web page must not reach a port that is private to this machine by rebinding its own name.
+		return httpapi.NewHostPolicy([]string{address}, nil)
+	}
+
+	// The port is open to the network, whose scrapers may know this machine by any name.
+	return httpapi.NewHostPolicy([]string{"*"}, nil)
 }
 
 // Limits of the metrics server.
@@ -40,13 +52,13 @@ func serveMetrics(address string, registry *prometheus.Registry) (at string, end
 	}
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
-	hosts := httpapi.NewHostPolicy(nil, nil)
+	hosts := newMetricsHostPolicy(address, l.Addr().(*net.TCPAddr).IP)
 	server := httpserver.New(&http.Server{ReadTimeout: metricsTimeout, WriteTimeout: metricsTimeout, IdleTimeout: 2 * time.Minute,
 		MaxHeaderBytes: 16 << 10, ErrorLog: log.New(io.Discard, "", 0),
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			httpserver.MarkEvictable(w, r)
 			if !hosts.Allows(r.Host) {
-				http.Error(w, "the Host header must be localhost or an IP address, like that of --metrics", http.StatusForbidden)
+				http.Error(w, "the Host header must be localhost, an IP address or the host of --metrics", http.StatusForbidden)
 				return
 			}
 			mux.ServeHTTP(w, r)

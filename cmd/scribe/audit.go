@@ -83,7 +83,7 @@ be completed, 2 for a usage error.`,
 	f.BoolVar(&ac.flags.noValues, "no-values", false, "skip the values, and the checks that need them")
 	f.DurationVar(&ac.flags.follow, "follow", 0, "repeat the audit at this `INTERVAL` until stopped")
 	f.StringVar(&ac.flags.metrics, "metrics", "",
-		"with --follow, serve Prometheus metrics at this loopback `ADDRESS`, such as 127.0.0.1:9101")
+		"with --follow, serve Prometheus metrics at `ADDRESS`: 127.0.0.1:9101, or :9101 for anyone who can connect")
 	f.StringArrayVar(&ac.flags.answers, "answers", nil, "check the kept answers in `PATH`, a file or a directory (repeatable)")
 	f.StringVar(&ac.flags.cosign, "cosign", "", "confirm each audited checkpoint with the private key in `FILE`")
 	cmd.AddCommand(ac.newKeygenCommand())

@@ -137,7 +137,7 @@ func TestAuditUsage(t *testing.T) {
 		{"--bucket", "a", "--data-dir", "b"},
 		{"--bucket", "a", "--endpoint", c.env[endpointEnv]},
 		{"--metrics", "127.0.0.1:0"},
-		{"--follow", "1m", "--metrics", "0.0.0.0:0"},
+		{"--follow", "1m", "--metrics", "9101"},
 		{"--follow", "-1s"},
 		{"--cosign", "a", "--no-values"},
 		{"--cosign", "a"},

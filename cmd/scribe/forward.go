@@ -72,7 +72,7 @@ the request in progress and exits.`,
 	flags.BoolVar(&fc.opts.SubjectValues, "subject-values", false, "also send values that have a subject, which the receiver must then erase")
 	flags.StringVar(&fc.headerFile, "header-file", "", "send the headers in `FILE`, one \"Name: value\" per line; changes take effect")
 	flags.StringVar(&fc.caFile, "to-ca-file", "", "PEM `FILE` with the CA of the receiver's certificate (default the system CAs)")
-	flags.StringVar(&fc.metrics, "metrics", "", "serve Prometheus metrics at this loopback `ADDRESS`, such as 127.0.0.1:9102")
+	flags.StringVar(&fc.metrics, "metrics", "", "serve Prometheus metrics at `ADDRESS`: 127.0.0.1:9102, or :9102 for anyone who can connect")
 	fc.trust.addFlags(cmd)
 	return cmd
 }

@@ -59,7 +59,7 @@ func TestBadInputLosesNothing(t *testing.T) {
 		{[]string{"--to="}, 2, "--to is empty"},
 		{[]string{"--to-ca-file", l.verifier}, 1, "--to-ca-file"},
 		{[]string{"--header-file", l.File("alice")}, 1, "line 1 is not a header"},
-		{[]string{"--metrics", ":9102"}, 2, "not a loopback address"},
+		{[]string{"--metrics", "9102"}, 2, "not an address with a port"},
 		{onOtherLedger, 5, "scribe: forward: "},
 	} {
 		forwarder := l.startForwarder(r, c.flags...)
