@@ -2,14 +2,17 @@
 #
 # The scrape job's name must contain "scribe". Targets with the same job, namespace and cluster
 # labels form one cluster. The last two labels are optional.
+#
+# A job whose name ends in scribe-audit or scribe-auditor has auditors, and one that ends in
+# scribe-forward or scribe-forwarder has forwarders. All other jobs have nodes, whatever else is in
+# their names: scribe-audit-trail can be a ledger.
 groups:
   - name: scribe-service
     rules:
       # The range keeps the alert firing after targets leave service discovery, as deleted pods do.
-      # A job with "audit" in its name is that of an auditor, which ScribeAuditorFailing covers.
       - alert: ScribeClusterDown
         expr: |
-          group by (job, namespace, cluster) (last_over_time(up{job=~".*scribe.*", job!~".*audit.*"}[1h]))
+          group by (job, namespace, cluster) (last_over_time(up{job=~".*scribe.*", job!~".*scribe-(audit|auditor|forward|forwarder)"}[1h]))
             unless on (job, namespace, cluster) up{job=~".*scribe.*"} == 1
         for: 1m
         labels: {severity: critical}
@@ -74,7 +77,9 @@ groups:
   - name: scribe-members
     rules:
       - alert: ScribeNodeDown
-        expr: up{job=~".*scribe.*", job!~".*audit.*"} == 0 and on (job, namespace, cluster) up{job=~".*scribe.*"} == 1
+        expr: |
+          up{job=~".*scribe.*", job!~".*scribe-(audit|auditor|forward|forwarder)"} == 0
+            and on (job, namespace, cluster) up{job=~".*scribe.*"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -117,14 +122,16 @@ groups:
           runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribeleaderunstable
 
       - alert: ScribeNodeRestarting
-        expr: changes(process_start_time_seconds{job=~".*scribe.*"}[30m]) > 3
+        expr: changes(process_start_time_seconds{job=~".*scribe.*", job!~".*scribe-(audit|auditor|forward|forwarder)"}[30m]) > 3
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has started {{ $value }} times in 30 minutes."
           runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribenoderestarting
 
       - alert: ScribeOutOfFiles
-        expr: scribe_node_out_of_descriptors == 1 or process_open_fds{job=~".*scribe.*"} / process_max_fds > 0.9
+        expr: |
+          scribe_node_out_of_descriptors == 1
+            or process_open_fds{job=~".*scribe.*", job!~".*scribe-(audit|auditor|forward|forwarder)"} / process_max_fds > 0.9
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -293,16 +300,35 @@ groups:
           runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribehistorydisputed
 
       # A pass with findings has been completed, and raises the alert above.
+      # The last part covers an auditor that has left service discovery, as a deleted pod does.
       - alert: ScribeAuditorFailing
         expr: |
           increase(scribe_audit_steps_total{result="failed"}[15m]) > 0
             unless ignoring (result) increase(scribe_audit_steps_total{result!="failed"}[15m]) > 0
-          or up{job=~".*scribe.*", job=~".*audit.*"} == 0
+          or up{job=~".*scribe-(audit|auditor)"} == 0
+          or group by (job, namespace, cluster) (last_over_time(up{job=~".*scribe-(audit|auditor)"}[1h]))
+            unless on (job, namespace, cluster) up
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "The auditor {{ $labels.instance }} has not completed its recent passes."
+          summary: "The auditor {{ or $labels.instance $labels.job }} has not completed its recent passes."
           runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribeauditorfailing
+
+      # A forwarder that keeps exiting can be up at many scrapes. The delay is 0 while it cannot read the ledger.
+      - alert: ScribeForwarderFailing
+        expr: |
+          up{job=~".*scribe-(forward|forwarder)"} == 0
+          or group by (job, namespace, cluster) (last_over_time(up{job=~".*scribe-(forward|forwarder)"}[1h]))
+            unless on (job, namespace, cluster) up
+          or changes(process_start_time_seconds{job=~".*scribe-(forward|forwarder)"}[30m]) > 3
+          or scribe_forward_delay_seconds > 300
+          or sum without (cause) (increase(scribe_forward_failures_total[5m])) > 0
+            unless increase(scribe_forward_lines_total[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The forwarder {{ or $labels.instance $labels.job }} has stopped, or is not delivering entries on time."
+          runbook_url: https://github.com/scribe-ledger/scribe/blob/main/docs/alerts.md#scribeforwarderfailing
 
       - alert: ScribeNotSigning
         expr: max by (job, namespace, cluster) (scribe_health_problem{part="signing"}) == 1

@@ -15,12 +15,18 @@ tests:
       - {series: 'up{job="scribe", cluster="one-left", instance="one-left-2"}', values: 1x60}
       - {series: 'up{job="postgres", cluster="foreign", instance="foreign-1"}', values: 0x60}
       - {series: 'up{job="scribe-audit", cluster="auditor", instance="auditor-1"}', values: 0x60}
+      - {series: 'up{job="ledger/scribe-auditor", cluster="auditor-pod", instance="auditor-pod-1"}', values: 0x60}
+      - {series: 'up{job="scribe-forward", cluster="forwarder", instance="forwarder-1"}', values: 0x60}
+      - {series: 'up{job="scribe-audit-trail", cluster="bad-trail", instance="bad-trail-1"}', values: 0x60}
+      - {series: 'up{job="forwarding/scribe-members", cluster="bad-pods", instance="bad-pods-1"}', values: 0x60}
     promql_expr_test:
       - expr: count by (cluster) (ALERTS{alertname="ScribeClusterDown", alertstate="firing"})
         eval_time: 60m
         exp_samples:
           - {labels: '{cluster="bad"}', value: 1}
           - {labels: '{cluster="bad-vanished"}', value: 1}
+          - {labels: '{cluster="bad-trail"}', value: 1}
+          - {labels: '{cluster="bad-pods"}', value: 1}
 
   - name: ScribeNoLeader
     interval: 1m
@@ -108,11 +114,18 @@ tests:
       - {series: 'up{job="scribe", cluster="bad", instance="bad-2"}', values: 1x60}
       - {series: 'up{job="scribe", cluster="brief", instance="brief-2"}', values: 1x60}
       - {series: 'up{job="scribe", cluster="all-down", instance="all-down-1"}', values: 0x60}
+      - {series: 'up{job="scribe-audit", cluster="auditors", instance="auditors-1"}', values: 0x60}
+      - {series: 'up{job="scribe-audit", cluster="auditors", instance="auditors-2"}', values: 1x60}
+      - {series: 'up{job="scribe-forward", cluster="forwarders", instance="forwarders-1"}', values: 0x60}
+      - {series: 'up{job="scribe-forward", cluster="forwarders", instance="forwarders-2"}', values: 1x60}
+      - {series: 'up{job="scribe-audit-trail", cluster="bad-trail", instance="bad-trail-1"}', values: 0x60}
+      - {series: 'up{job="scribe-audit-trail", cluster="bad-trail", instance="bad-trail-2"}', values: 1x60}
     promql_expr_test:
       - expr: count by (cluster) (ALERTS{alertname="ScribeNodeDown", alertstate="firing"})
         eval_time: 60m
         exp_samples:
           - {labels: '{cluster="bad"}', value: 1}
+          - {labels: '{cluster="bad-trail"}', value: 1}
 
   - name: ScribeNodeNotServing
     interval: 1m
@@ -175,6 +188,7 @@ tests:
       - {series: 'process_start_time_seconds{job="scribe", cluster="bad", instance="bad-1"}', values: 1x56 2+1x3}
       - {series: 'process_start_time_seconds{job="scribe", cluster="thrice", instance="thrice-1"}', values: 1x57 2+1x2}
       - {series: 'process_start_time_seconds{job="postgres", cluster="foreign", instance="foreign-1"}', values: 1+1x60}
+      - {series: 'process_start_time_seconds{job="scribe-forward", cluster="forwarder", instance="forwarder-1"}', values: 1+1x60}
     promql_expr_test:
       - expr: count by (cluster) (ALERTS{alertname="ScribeNodeRestarting", alertstate="firing"})
         eval_time: 60m
@@ -190,6 +204,8 @@ tests:
       - {series: 'process_max_fds{job="scribe", cluster="bad-soon", instance="bad-soon-1"}', values: 100x60}
       - {series: 'process_open_fds{job="scribe", cluster="busy", instance="busy-1"}', values: 90x60}
       - {series: 'process_max_fds{job="scribe", cluster="busy", instance="busy-1"}', values: 100x60}
+      - {series: 'process_open_fds{job="scribe-forward", cluster="forwarder", instance="forwarder-1"}', values: 91x60}
+      - {series: 'process_max_fds{job="scribe-forward", cluster="forwarder", instance="forwarder-1"}', values: 100x60}
     promql_expr_test:
       - expr: count by (cluster) (ALERTS{alertname="ScribeOutOfFiles", alertstate="firing"})
         eval_time: 60m
@@ -444,6 +460,10 @@ tests:
     interval: 1m
     input_series:
       - {series: 'up{job="scribe-audit", cluster="bad-stopped", instance="bad-stopped-1"}', values: 1x29 0x30}
+      - {series: 'up{job="ledger/scribe-auditor", cluster="bad-vanished", instance="bad-vanished-1"}', values: 1x30 stale}
+      - {series: 'up{job="scribe-audit", cluster="moved", instance="moved-1"}', values: 1x30 stale}
+      - {series: 'up{job="scribe-audit", cluster="moved", instance="moved-2"}', values: _x30 1x30}
+      - {series: 'up{job="scribe-audit-trail", cluster="trail", instance="trail-1"}', values: 0x60}
       - {series: 'up{job="scribe", cluster="node", instance="node-1"}', values: 0x60}
       - {series: 'scribe_audit_steps_total{job="scribe-audit", cluster="bad", instance="bad-1", result="failed"}', values: 0x29 1+1x30}
       - {series: 'scribe_audit_steps_total{job="scribe-audit", cluster="bad", instance="bad-1", result="ok"}', values: 0+1x29 29x30}
@@ -462,6 +482,35 @@ tests:
           - {labels: '{cluster="bad"}', value: 1}
           - {labels: '{cluster="bad-start"}', value: 1}
           - {labels: '{cluster="bad-stopped"}', value: 1}
+          - {labels: '{cluster="bad-vanished"}', value: 1}
+
+  - name: ScribeForwarderFailing
+    interval: 1m
+    input_series:
+      - {series: 'up{job="scribe-forward", cluster="bad-stopped", instance="bad-stopped-1"}', values: 1x49 0x10}
+      - {series: 'up{job="scribe-forward", cluster="brief", instance="brief-1"}', values: 1x50 0x9}
+      - {series: 'up{job="logs/scribe-forwarder", cluster="bad-vanished", instance="bad-vanished-1"}', values: 1x30 stale}
+      - {series: 'up{job="scribe-forward", cluster="moved", instance="moved-1"}', values: 1x30 stale}
+      - {series: 'up{job="scribe-forward", cluster="moved", instance="moved-2"}', values: _x30 1x30}
+      - {series: 'up{job="scribe", cluster="node", instance="node-1"}', values: 0x60}
+      - {series: 'process_start_time_seconds{job="scribe-forward", cluster="bad-restarting", instance="bad-restarting-1"}', values: 1+1x60}
+      - {series: 'scribe_forward_delay_seconds{job="scribe-forward", cluster="bad-late", instance="bad-late-1"}', values: 301x60}
+      - {series: 'scribe_forward_delay_seconds{job="scribe-forward", cluster="on-time", instance="on-time-1"}', values: 300x60}
+      - {series: 'scribe_forward_failures_total{job="scribe-forward", cluster="bad-stuck", instance="bad-stuck-1", cause="ledger"}', values: 0+1x60}
+      - {series: 'scribe_forward_lines_total{job="scribe-forward", cluster="bad-stuck", instance="bad-stuck-1"}', values: 7x60}
+      - {series: 'scribe_forward_failures_total{job="scribe-forward", cluster="retrying", instance="retrying-1", cause="ledger"}', values: 0+1x60}
+      - {series: 'scribe_forward_lines_total{job="scribe-forward", cluster="retrying", instance="retrying-1"}', values: 0+1x60}
+      - {series: 'scribe_forward_failures_total{job="scribe-forward", cluster="failed-once", instance="failed-once-1", cause="ledger"}', values: 0x49 1x10}
+      - {series: 'scribe_forward_lines_total{job="scribe-forward", cluster="failed-once", instance="failed-once-1"}', values: 7x60}
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertname="ScribeForwarderFailing", alertstate="firing"})
+        eval_time: 60m
+        exp_samples:
+          - {labels: '{cluster="bad-stopped"}', value: 1}
+          - {labels: '{cluster="bad-vanished"}', value: 1}
+          - {labels: '{cluster="bad-restarting"}', value: 1}
+          - {labels: '{cluster="bad-late"}', value: 1}
+          - {labels: '{cluster="bad-stuck"}', value: 1}
 
   - name: ScribeNotSigning
     interval: 1m

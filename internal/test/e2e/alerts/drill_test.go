@@ -24,8 +24,8 @@ type drill struct {
 	system  map[string]func() // stubs for commands that would modify this machine
 }
 
-// newDrill monitors a healthy cluster and any additional targets that belong to it.
-func newDrill(t *testing.T, c *e2e.Cluster, targets ...string) *drill {
+// newDrill monitors a healthy cluster and any other jobs that belong to it.
+func newDrill(t *testing.T, c *e2e.Cluster, others ...otherJob) *drill {
 	c.AwaitReady(c.Nodes...)
 	d := &drill{t: t, c: c, system: map[string]func(){}, shell: &e2e.Sample{Process: &e2e.Process{T: t}, Work: t.TempDir()}}
 	d.shell.Env = []string{"PATH=" + e2e.BinDir() + ":" + os.Getenv("PATH"), "XDG_CONFIG_HOME=" + d.shell.Work,
@@ -45,7 +45,8 @@ func newDrill(t *testing.T, c *e2e.Cluster, targets ...string) *drill {
 		}
 	}
 	d.monitor = startMonitor(t, shortenDurations(repositoryFile(t, rulesFile)), "1s",
-		map[string][]string{"drill": append(addressesOf(c), targets...), "bystander": {e2e.Start(t, e2e.Options{Env: e2e.SmallFiles(), Quiet: true}).Addr}})
+		map[string][]string{"drill": addressesOf(c), "bystander": {e2e.Start(t, e2e.Options{Env: e2e.SmallFiles(), Quiet: true}).Addr}},
+		others...)
 	t.Cleanup(func() {
 		d.monitor.wantEvaluated()
 		t.Logf("alerts fired: %v", d.monitor.alertsEverIn("firing", "drill"))
@@ -121,6 +122,19 @@ func (d *drill) step(line string, p *e2e.Peer) (code int, out string) {
 		return 0, ""
 	}
 	return d.shell.Try(strings.ReplaceAll(line, "/var/lib/scribe", "$DATA"))
+}
+
+// restartAuxiliary starts a stopped process again, with the same arguments.
+func restartAuxiliary(t *testing.T, stopped *e2e.Process) {
+	startAuxiliary(t, stopped.Addr, stopped.Cmd.Path, stopped.Cmd.Args[1:]...)
+}
+
+// wantOnly fails the test if any other alert has fired or been pending for the job.
+func (d *drill) wantOnly(alert, job string) {
+	d.t.Helper()
+	if others := d.monitor.query(fmt.Sprintf(`count_over_time(ALERTS{job=%q, alertname!=%q}[1y])`, job, alert)); len(others) > 0 {
+		d.t.Errorf("other alerts for %s: %v", job, others)
+	}
 }
 
 // protect gives the ledger an admin key, which the monitor and the documented commands then use.

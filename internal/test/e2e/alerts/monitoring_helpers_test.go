@@ -2,6 +2,8 @@ package alerts
 
 import (
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os/exec"
 	"path/filepath"
 	"testing"
@@ -17,6 +19,20 @@ func startAuditor(t *testing.T, of *e2e.Peer, keyFile string, flags ...string) *
 	addr := e2e.FreePorts(t, 1)[0]
 	args := []string{"audit", "--endpoint", of.Addr, "--verifier-key", keyFile, "--state", keyFile + ".audit", "--follow", "1s", "--metrics", addr}
 	return startAuxiliary(t, addr, filepath.Join(e2e.BinDir(), "scribe"), append(args, flags...)...)
+}
+
+// startForwarder starts a forwarder that posts a node's entries to receive. The result's address serves
+// the forwarder's metrics.
+func startForwarder(t *testing.T, of *e2e.Peer, receive http.HandlerFunc) *e2e.Process {
+	receiver := httptest.NewServer(receive)
+	t.Cleanup(receiver.Close)
+
+	of.AwaitSigned()
+	dir := t.TempDir()
+	keyFile := e2e.SaveText(t, filepath.Join(dir, "ledger.pub"), of.CLI(0, "checkpoint", "--verifier-key"))
+	addr := e2e.FreePorts(t, 1)[0]
+	return startAuxiliary(t, addr, filepath.Join(e2e.BinDir(), "scribe"), "forward", "--endpoint", of.Addr, "--verifier-key", keyFile,
+		"--to", receiver.URL, "--position", filepath.Join(dir, "position"), "--metrics", addr)
 }
 
 // startAuxiliary runs a process other than a node, listening on addr, until the test ends.

@@ -2,6 +2,7 @@ package alerts
 
 import (
 	"encoding/json"
+	"net/http"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -80,7 +81,7 @@ func TestMonitoringCoversEveryAlert(t *testing.T) {
 }
 
 // TestMonitoringQueriesExistingMetrics checks that every metric and label value in the rules and
-// the dashboard is exported by a leader with all features or by its auditor.
+// the dashboard is exported by a leader with all features, or by its auditor or forwarder.
 func TestMonitoringQueriesExistingMetrics(t *testing.T) {
 	certs := e2e.NewCA(t)
 	c := e2e.NewCluster(t, e2e.ClusterOptions{Env: append(e2e.SharedDirStore(t), e2e.NewCosigner(t).Env, "SCRIBE_NODE_REGION=eu")})
@@ -96,9 +97,12 @@ func TestMonitoringQueriesExistingMetrics(t *testing.T) {
 		queries = append(queries, r.expr)
 	}
 	auditor := startAuditor(t, c.Leader(), filepath.Join(t.TempDir(), "ledger.pub"))
+	forwarder := startForwarder(t, c.Leader(), func(http.ResponseWriter, *http.Request) {})
+	urls := []string{c.Leader().URL("/metrics/prometheus"), "https://" + secure.Addr + "/metrics/prometheus",
+		auditor.URL("/metrics"), forwarder.URL("/metrics")}
 	e2e.Eventually(t, func() string {
 		exposed := ""
-		for _, url := range []string{c.Leader().URL("/metrics/prometheus"), "https://" + secure.Addr + "/metrics/prometheus", auditor.URL("/metrics")} {
+		for _, url := range urls {
 			text, err := e2e.FetchText(e2e.ClientTrusting(t, certs, false), url)
 			if err != nil {
 				return err.Error()

@@ -21,9 +21,12 @@ type monitor struct {
 	keyFile string // has the access key for scrapes, which an unprotected ledger ignores
 }
 
-// startMonitor runs Prometheus with the given rules. targets maps cluster names to addresses, which
-// all belong to one job.
-func startMonitor(t *testing.T, rules, interval string, targets map[string][]string) monitor {
+// An otherJob scrapes an auditor or a forwarder of the cluster "drill".
+type otherJob struct{ name, addr string }
+
+// startMonitor runs Prometheus with the given rules. targets maps cluster names to the addresses of
+// their nodes, which all belong to one job.
+func startMonitor(t *testing.T, rules, interval string, targets map[string][]string, others ...otherJob) monitor {
 	dir, addr := t.TempDir(), e2e.FreePorts(t, 1)[0]
 	keyFile := e2e.SaveText(t, filepath.Join(dir, "access.key"), "none")
 	config := fmt.Sprintf("global: {scrape_interval: %s, evaluation_interval: %[1]s}\nrule_files: [%q]\n"+
@@ -32,12 +35,16 @@ func startMonitor(t *testing.T, rules, interval string, targets map[string][]str
 	for name, addrs := range targets {
 		config += fmt.Sprintf("  - {targets: ['%s'], labels: {cluster: %s}}\n", strings.Join(addrs, "', '"), name)
 	}
+	for _, job := range others {
+		config += fmt.Sprintf("- {job_name: %s, static_configs: [{targets: ['%s'], labels: {cluster: drill}}]}\n", job.name, job.addr)
+	}
 	m := monitor{startAuxiliary(t, addr, "prometheus", "--web.listen-address", addr, "--storage.tsdb.path", filepath.Join(dir, "data"),
 		"--config.file", e2e.SaveText(t, filepath.Join(dir, "prometheus.yml"), config)), keyFile}
 	m.AwaitLine("Server is ready to receive web requests")
 	for name, addrs := range targets {
-		m.await("all targets are up", func() bool { return len(m.query(`up{cluster="`+name+`"} == 1`)) == len(addrs) })
+		m.await("all targets are up", func() bool { return len(m.query(`up{job="scribe", cluster="`+name+`"} == 1`)) == len(addrs) })
 	}
+	m.await("the other jobs are up", func() bool { return len(m.query(`up{job!="scribe"} == 1`)) == len(others) })
 	return m
 }
 

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"testing"
 
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
@@ -27,7 +28,7 @@ func TestDrillForgery(t *testing.T) {
 	var restore func()
 	restart(func() { restore = e2e.ForgeValue(t, p.Dir, "account") })
 	work := t.TempDir()
-	d := newDrill(t, c, startAuditor(t, p, filepath.Join(work, "ledger.pub")).Addr)
+	d := newDrill(t, c, otherJob{"scribe-audit", startAuditor(t, p, filepath.Join(work, "ledger.pub")).Addr})
 	d.shell.Work = work
 	d.respond("ScribeHistoryDisputed", p, "DOES NOT HOLD", func() { restart(restore) })
 }
@@ -40,9 +41,46 @@ func TestDrillAuditorFailing(t *testing.T) {
 	p.Put("account", "100 euros")
 	log := filepath.Join(work, "answers.log.gz")
 	e2e.SaveText(t, log, "\x1f\x8b")
-	d := newDrill(t, c, startAuditor(t, p, filepath.Join(work, "ledger.pub"), "--answers", log).Addr)
+	d := newDrill(t, c, otherJob{"scribe-audit", startAuditor(t, p, filepath.Join(work, "ledger.pub"), "--answers", log).Addr})
 	d.shell.Work = work
 	d.respond("ScribeAuditorFailing", p, "all holds", func() { e2e.SaveText(t, log, "") })
+}
+
+func TestDrillAuditorStopped(t *testing.T) {
+	t.Parallel()
+	c := e2e.FormCluster(t, e2e.ClusterOptions{Nodes: 1, Env: e2e.SmallFiles()})
+	p, work := c.Nodes[0], t.TempDir()
+	p.Put("account", "100 euros")
+	auditor := startAuditor(t, p, filepath.Join(work, "ledger.pub"))
+	d := newDrill(t, c, otherJob{"scribe-audit", auditor.Addr})
+	d.shell.Work = work
+
+	auditor.Kill()
+	d.respond("ScribeAuditorFailing", p, "all holds", func() { restartAuxiliary(t, auditor) })
+	d.wantOnly("ScribeAuditorFailing", "scribe-audit")
+}
+
+// TestDrillForwarder stops the forwarder, and then its receiver.
+func TestDrillForwarder(t *testing.T) {
+	t.Parallel()
+	c := e2e.FormCluster(t, e2e.ClusterOptions{Nodes: 1, Env: e2e.SmallFiles()})
+	p := c.Nodes[0]
+	p.Put("account", "100 euros")
+	var isReceiverDown atomic.Bool
+	forwarder := startForwarder(t, p, func(w http.ResponseWriter, _ *http.Request) {
+		if isReceiverDown.Load() {
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+	})
+	d := newDrill(t, c, otherJob{"scribe-forward", forwarder.Addr})
+
+	forwarder.Kill()
+	d.respond("ScribeForwarderFailing", p, "leader", func() { restartAuxiliary(t, forwarder) })
+
+	isReceiverDown.Store(true)
+	p.Put("account", "90 euros")
+	d.respond("ScribeForwarderFailing", p, "leader", func() { isReceiverDown.Store(false) })
+	d.wantOnly("ScribeForwarderFailing", "scribe-forward")
 }
 
 func TestDrillKeyHolderDown(t *testing.T) {
