@@ -34,14 +34,14 @@ func runHealth(c config.Config, environ []string, stdout, stderr io.Writer) int 
 		fmt.Fprintln(stderr, "scribe-node: network.listen_addr has port 0; pass the node's actual address with --listen")
 		return exitConfiguration
 	}
-	report, err := queryHealth(c, environ)
-	for waited := false; err == nil && c.Mode == config.AwaitStoppable && report.NeededForQuorum; waited = true {
-		if !waited {
-			fmt.Fprintln(stderr, "scribe-node: another voter is down, and the quorum needs this node; waiting")
-		}
-		time.Sleep(time.Second)
-		report, err = queryHealth(c, environ)
+
+	check := func() (healthReport, error) { return queryHealth(c, environ) }
+	if c.Mode == config.AwaitStoppable {
+		wait := &quorumWait{query: check, lookUp: net.DefaultResolver.LookupHost, names: c.Discovery.DNS, stderr: stderr}
+		check = wait.awaitStoppable
 	}
+
+	report, err := check()
 	switch {
 	case err != nil && c.Invalid != nil:
 		fmt.Fprintln(stderr, "scribe-node:", c.Invalid)

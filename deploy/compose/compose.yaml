@@ -89,7 +89,7 @@ services:
     # Prometheus reads an access key only from a file.
     entrypoint: [sh, -c, 'umask 077 && echo "$$ACCESS_KEY" >/tmp/access.key && exec prometheus --config.file /etc/prometheus/prometheus.yml --storage.tsdb.path /prometheus']
     environment:
-      ACCESS_KEY: ${ADMIN_KEY:-}
+      ACCESS_KEY: ${MONITOR_KEY:-} # has the role monitor, and is created once the nodes run
     ports: ["127.0.0.1:9090:9090"]
     volumes:
       - prometheus:/prometheus

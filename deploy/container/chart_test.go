@@ -87,6 +87,17 @@ func TestChartNamesFsckState(t *testing.T) {
 	}
 }
 
+func TestChartExposesAuditorMetricsOnRequest(t *testing.T) {
+	for value, want := range map[string]string{"null": "--metrics=127.0.0.1:9101\n", "true": "--metrics=:9101\n"} {
+		values := allowUnprotected + ",auditor.verifierKey=a+01234567+a,auditor.exposeMetrics=" + value
+		out, err := output(exec.Command("helm", "template", "../helm/scribe", "--set", values))
+		hasPort := strings.Contains(out, "containerPort: 9101")
+		if err != nil || !strings.Contains(out, want) || hasPort != (value == "true") {
+			t.Errorf("%s: %v\n%s", value, err, out)
+		}
+	}
+}
+
 func TestChart(t *testing.T) {
 	startKubernetes(t)
 	t.Run("secret", testSecretStays)
@@ -148,7 +159,7 @@ auditor: {verifierKey: a+01234567+a}`
 	const own = `storage: {existingClaim: a}, serviceAccountName: a, podAnnotations: {a: b}, extraEnv: [{name: A, value: b}], resources: {limits: {memory: 1Gi}}`
 	k.install("old", values+`nodeSelector: {a: b}
 backup: {destination: "s3://backup", subjectKeysTo: "s3://keys", pruneAfter: "", deadlineSeconds: 1000000, s3: {region: a}, `+own+`}
-auditor: {verifierKey: a+01234567+a, endpoint: "https://a", `+own+`, sidecars: [{name: a, image: a,
+auditor: {verifierKey: a+01234567+a, endpoint: "https://a", exposeMetrics: true, `+own+`, sidecars: [{name: a, image: a,
   securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}}]}`)
 }
 

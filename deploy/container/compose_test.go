@@ -77,8 +77,9 @@ func TestCompose(t *testing.T) {
 	e.exercise(startS3(t, services["s3"]))
 
 	file := mounted + "/etc/prometheus/prometheus.yml"
+	monitorKey := e.folders[0].must("scribe key add prometheus --role monitor")
 	// The service's entry point writes the access key to a file in its container.
-	sh(t, `echo "$2" > "$1.key"; sed -i "s,/tmp/access.key,$1.key," "$1"`, file, services["prometheus"].Environment["ACCESS_KEY"])
+	sh(t, `echo "$2" > "$1.key"; sed -i "s,/tmp/access.key,$1.key," "$1"`, file, monitorKey)
 	sh(t, `promtool check config "$1"`, file)
 	background(t, "prometheus", exec.Command("prometheus", "--config.file", file, "--storage.tsdb.path", t.TempDir()))
 	testkit.AwaitSuccess(t, func() error {

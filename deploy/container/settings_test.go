@@ -88,6 +88,21 @@ func TestComposeSecrets(t *testing.T) {
 	}
 }
 
+func TestComposeGivesPrometheusNoAdminKey(t *testing.T) {
+	_, services, _ := strings.Cut(read(t, "../compose/compose.yaml"), "\n  prometheus:\n")
+	if strings.Contains(services, "ADMIN_KEY") || !strings.Contains(services, "ACCESS_KEY: ${MONITOR_KEY") {
+		t.Errorf("the monitoring services are:\n%s", services)
+	}
+}
+
+// Without a startup probe, Kubernetes starts the application before the gateway listens.
+func TestGatewaySidecarHasStartupProbe(t *testing.T) {
+	sidecar := regexp.MustCompile(`(?s)initContainers:.*?\n      containers:`).FindString(read(t, "../../docs/operations/containers.md"))
+	if !regexp.MustCompile(`startupProbe:.*\n +exec: {command: \[scribe, gateway, --probe]}`).MatchString(sidecar) {
+		t.Errorf("the sidecar is:\n%s", sidecar)
+	}
+}
+
 func TestProbesAreAccepted(t *testing.T) {
 	text := read(t, "../compose/compose.yaml") + read(t, "../helm/scribe/templates/statefulset.yaml")
 	for probe, want := range map[string]config.Mode{

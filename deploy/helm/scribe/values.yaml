@@ -11,7 +11,7 @@ replicas: 3
 spread: required
 
 # How long a pod that is told to stop keeps running while the quorum needs it because another voter
-# is down. 0 disables the wait.
+# is down. 0 disables the wait. `helm uninstall` does not wait.
 quorumWaitSeconds: 3600
 
 # Each pod's volume. Kubernetes does not allow changing these values after installation.
@@ -132,7 +132,10 @@ auditor:
     cosignKey: ""
   # The volume for the state, which needs about 60 bytes per entry.
   storage: {size: 10Gi, className: "", existingClaim: ""}
-  # More containers, such as an agent that forwards the metrics at 127.0.0.1:9101.
+  # Serves the metrics to other pods, on the port "metrics" (9101), without TLS or an access key.
+  # Otherwise they are served only at 127.0.0.1:9101.
+  exposeMetrics: false
+  # More containers, such as an agent that forwards the metrics.
   sidecars: []
   resources: {}
   serviceAccountName: ""

@@ -26,7 +26,7 @@ spec:
             {{- end }}
             - --state=/var/lib/scribe/ledger.audit
             - --follow={{ default "5s" $auditor.interval }}
-            - --metrics=127.0.0.1:9101
+            - --metrics={{ if not $auditor.exposeMetrics }}127.0.0.1{{ end }}:9101
             {{- if $secrets.cosignKey }}
             - --cosign=/etc/scribe/cosign/auditor.private
             {{- end }}
@@ -34,6 +34,10 @@ spec:
             # The root of a volume may have an unreadable lost+found.
             - --answers=/etc/scribe/answers/logs
             {{- end }}
+          {{- if $auditor.exposeMetrics }}
+          ports:
+            - {name: metrics, containerPort: 9101, protocol: TCP}
+          {{- end }}
           {{- include "scribe.client.container" $client | nindent 10 }}
         {{- range $auditor.sidecars }}
         - {{ toJson . }}

@@ -96,6 +96,7 @@ spec:
             {{- end }}
           {{- if .Values.quorumWaitSeconds }}
           # With the Parallel policy, a rolling update stops a pod even if a lower one is down.
+          # The hook also ends when the members' Service is deleted, as by helm uninstall.
           lifecycle:
             preStop:
               exec: {command: [scribe-node, health, stoppable]}
