@@ -14,9 +14,11 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/backoff"
 	"github.com/scribe-ledger/scribe/internal/cluster/datadir"
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/server/config"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/raft"
+	"github.com/scribe-ledger/scribe/vfs"
 )
 
 // Backoff between join attempts, and the interval at which failures are logged.
@@ -42,16 +44,28 @@ type joiner struct {
 	sleep     func(context.Context, time.Duration) error // backoff.Sleep, except in tests
 }
 
-// joinKey returns the access key for the join request, or "".
-func joinKey(c config.Cluster) (string, error) {
-	if c.JoinKeyFile == "" {
-		return c.JoinKey.Reveal(), nil
+// joinKey returns the access key for the join request, or "". Its file may be missing once the node
+// has joined, because removing that key from the machine is good practice.
+func joinKey(c config.Config) (string, error) {
+	file := c.Cluster.JoinKeyFile
+	if file == "" {
+		return c.Cluster.JoinKey.Reveal(), nil
 	}
-	key, err := client.ReadKey(c.JoinKeyFile)
+	if isMissing(file) && hasCluster(c.Node.DataDir) {
+		return "", nil
+	}
+
+	key, err := client.ReadKey(file)
 	if err != nil {
 		return "", &config.Error{Source: "configuration", Key: "cluster.join_key_file", Problem: err.Error()}
 	}
 	return key, nil
+}
+
+// hasCluster reports whether a data directory belongs to a cluster.
+func hasCluster(dir string) bool {
+	cluster, err := identity.ClusterOf(vfs.NewOS(), dir)
+	return err == nil && cluster != ""
 }
 
 func newJoiner(c config.Config, a *addresses, logger *slog.Logger) (*joiner, error) {
@@ -71,7 +85,7 @@ func newJoiner(c config.Config, a *addresses, logger *slog.Logger) (*joiner, err
 	if err != nil {
 		return nil, err
 	}
-	key, err := joinKey(c.Cluster)
+	key, err := joinKey(c)
 	if err != nil {
 		return nil, err
 	}

@@ -55,7 +55,7 @@ func joinContacts(c config.Config, own ...string) (contacts []*contact, err erro
 	if o.Credentials, err = joinTLS(c); err != nil {
 		return nil, err
 	}
-	if o.Key, err = joinKey(c.Cluster); err != nil {
+	if o.Key, err = joinKey(c); err != nil {
 		return nil, err
 	}
 	for _, endpoint := range joinEndpoints(c, own...) {
@@ -98,9 +98,6 @@ func (c *contact) fetchStatus(ctx context.Context) (*client.Status, error) {
 // error only if every listed node reports a different cluster. Startup must not depend on other
 // nodes, so the check passes if any contact does not report its cluster.
 func checkJoined(of config.Config, cluster string, own ...string) (refusal error) {
-	if file := of.Cluster.JoinKeyFile; file != "" && isMissing(file) { // a member no longer needs the file
-		of.Cluster.JoinKeyFile = ""
-	}
 	contacts, err := joinContacts(of, own...)
 	if err != nil {
 		return err

@@ -64,7 +64,7 @@ func checkFiles(c config.Config) error {
 	if _, err := adminKey(c); err != nil {
 		return err
 	}
-	if _, err := joinKey(c.Cluster); err != nil {
+	if _, err := joinKey(c); err != nil {
 		return err
 	}
 	policy, err := witnessPolicy(c)

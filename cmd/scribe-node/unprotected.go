@@ -11,9 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/server/config"
-	"github.com/scribe-ledger/scribe/vfs"
 )
 
 // A port without authentication may listen beyond loopback only with network.allow_unprotected. Without
@@ -81,8 +79,7 @@ func checkPorts(c config.Config) error {
 		return nil
 	}
 
-	cluster, err := identity.ClusterOf(vfs.NewOS(), c.Node.DataDir)
-	if err == nil && cluster != "" && !isProtectedDir(c.Node.DataDir) {
+	if hasCluster(c.Node.DataDir) && !isProtectedDir(c.Node.DataDir) {
 		return unprotectedHTTPError(c)
 	}
 	return nil
