@@ -68,6 +68,7 @@ type Node struct {
 	AnyID  bool
 	Region string // in lower case; empty for none
 
+	Portable  bool // the relative paths in File start at its directory
 	CoreDumps bool // let the kernel dump the process's memory, which has its keys
 }
 

@@ -12,9 +12,9 @@
 // limits of the process's cgroup (v1 or v2) and its ancestors. Swap is ignored, as are limit files
 // that are missing or malformed.
 //
-// All I/O goes through the readFile function passed to Load, normally [ReadFile]. Load uses no clock,
-// goroutines or other system calls, so it cannot check whether a port is free or a directory belongs
-// to another node.
+// All I/O goes through the readFile function passed to Load, normally [ReadFile]. Apart from the
+// working directory, Load asks the system nothing else, so it cannot check whether a port is free or
+// a directory belongs to another node.
 //
 // Secrets are held in a [Secret], which prints as a placeholder in every format. Call Reveal only
 // where the secret is used, and never log the result.

@@ -130,24 +130,10 @@ func (l *loader) checkErasure() error {
 	if cold.Private() {
 		cold.Dir = ColdDir(l.c.Node.DataDir)
 	}
-	if overlaps(l.c.KeyStore(), cold) {
+	if l.c.KeyStore().Overlaps(cold) {
 		return l.conflictError("the key store overlaps the cold tier, "+cold.Place()+", whose copies would keep erased keys; "+
 			"give the key store a folder or a bucket of its own", "erasure.dir", "erasure.s3.prefix", "erasure.s3.bucket",
 			"erasure.master_key_file", "erasure.master_key_command")
 	}
 	return nil
-}
-
-// overlaps reports whether one store contains the other.
-func overlaps(a, b Tier) bool {
-	if a.Backend != b.Backend || (a.Backend == "s3" && a.S3.Endpoint != b.S3.Endpoint) {
-		return false
-	}
-	place := func(t Tier) string {
-		if abs, err := filepath.Abs(t.Dir); err == nil {
-			t.Dir = filepath.ToSlash(abs)
-		}
-		return strings.TrimSuffix(t.Place(), "/") + "/"
-	}
-	return strings.HasPrefix(place(a), place(b)) || strings.HasPrefix(place(b), place(a))
 }

@@ -55,6 +55,9 @@ func identityFields(c *Config) []field {
 		{key: "node.data_dir", short: "SCRIBE_DATA_DIR", flag: "data-dir",
 			to:   textValue{p: &c.Node.DataDir, required: true, isPath: true, description: "the path of a directory"},
 			help: "directory for the write-ahead log, segments and manifest"},
+		{key: "node.portable", to: boolValue{&c.Node.Portable},
+			help: "start the file's relative paths at its own directory instead of the working directory; the default " +
+				"data_dir is then there too, or is " + packageDataDir + " for a file in " + packageConfigDir},
 		{key: "node.region", flag: "region", to: regionValue{&c.Node.Region},
 			help: "region of this node, such as eu-west; members in one region are assumed to be close to each other"},
 		{key: "node.core_dumps", to: boolValue{&c.Node.CoreDumps},

@@ -67,6 +67,9 @@ func load(args, environ []string, readFile func(string) ([]byte, error), validat
 	if err := l.applyFlags(flags); err != nil {
 		return Config{}, err
 	}
+	if err := l.applyPortable(); err != nil {
+		return Config{}, err
+	}
 	l.fitMemory()
 	l.applyAWSVariables("tier", &c.Tier.S3, environ)
 	l.applyAWSVariables("erasure", &c.Erasure.S3, environ)

@@ -46,9 +46,7 @@ func (l *loader) listSettings(given []string) []Setting {
 		case set:
 			s.Origin = o.source + " " + o.name
 		}
-		if f.to.acceptsType("") {
-			s.Value = quoteTOML(s.Value)
-		}
+		s.Value = f.formatTOML()
 		all[i] = s
 	}
 	return all
