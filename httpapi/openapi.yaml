@@ -3360,7 +3360,7 @@ components:
         time: {type: string, format: date-time, description: The first start afterwards.}
         backup: {type: string, description: The backup that was restored.}
         original_lost: {type: boolean, description: An operator has declared that the original cluster will never run again.}
-        remaining: {type: array, items: {type: string}, description: 'The steps that are not done, in order: archive, key-store, erasures, backup, verifier-key.'}
+        remaining: {type: array, items: {type: string}, description: 'The steps that are not done, in order: archive, key-store, erasures, accounts, backup, verifier-key.'}
         values_withheld: {type: boolean, description: Reads of values that have a subject fail with 503 until the mark erasures is made.}
     StoreOwner:
       type: object

@@ -148,7 +148,7 @@ is for access keys with the auditor role, which cannot read values. It skips
 values, indexes, subjects' statuses and queries.
 
 --follow INTERVAL repeats the audit until it is stopped. With --metrics ADDRESS
-it serves Prometheus metrics on this machine; scribe_audit_findings is nonzero
+it serves Prometheus metrics, of which scribe_audit_findings is nonzero
 if there is a violation. After a restore it continues without a restart, once
 you have replaced the file of --verifier-key and accepted any loss in --state.`,
 		Example: `  scribe audit --verifier-key ledger.pub --state ledger.audit

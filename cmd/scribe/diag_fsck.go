@@ -51,7 +51,7 @@ checksum in the segments, log and manifest; the order of keys and seqs; indexes
 and filters; every leaf hash and root; the ledger's records of its segments; and
 that the log, manifest and segments are consistent with each other. For each
 finding it reports the file, the offset, what is lost and what to do. It changes
-nothing, and its memory use does not grow with the data.
+nothing, and its memory use does not grow with the number of segments.
 
 No node may be using the directory. To check a running node, check a file system
 snapshot of its directory. A torn write at the end of the log and files left by

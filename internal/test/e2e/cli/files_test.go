@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -18,6 +19,7 @@ import (
 type fileWriter struct {
 	name      string // as listFileParameters returns it; a flag alone stands for every command that has it
 	line      string // writes the file $F
+	extension string // of $F, unless it is .json
 	mode      string // of a new file
 	isPrivate bool   // a state or key file, as opposed to a result
 	mustBeNew bool
@@ -39,6 +41,8 @@ var fileWriters = []fileWriter{
 	{name: "erase --output", line: "scribe erase ada --yes -o $F", mode: "600"},
 	{name: "subject receipt --output", line: "scribe subject receipt ada -o $F", mode: "600"},
 	{name: "evidence --output", line: "scribe evidence --prefix orders/ -o $F", mode: "600"},
+	{name: "statement --output", line: "scribe statement accounts/ann --csv -o $F", extension: ".csv", mode: "600"},
+	{name: "books --output", line: "scribe books --accounts accounts/ --records transfers/ --csv -o $F", extension: ".csv", mode: "600"},
 	{name: "subject list --output", line: "scribe subject list -o $F", mode: "600"},
 	{name: "subject backup", line: "scribe subject backup $F", mode: "600"},
 	{name: "debug", line: "scribe debug --cpu-seconds 0 $F", mode: "600", mustBeNew: true},
@@ -62,8 +66,8 @@ var otherFileParameters = []string{
 	"--former-access-key-file", "--policy", "--source-ca-file", "--source-cert-file", "--source-key-file",
 	"--source-password-file", "--verifier-key", "audit --cosign", "batch", "erase", "erase --replay", "import", "pay",
 	"put", "readers", "signing rotate --to", "subject restore", "verify", "verify --proof",
-	"forward --header-file", "forward --to-ca-file",
-	"audit keygen", "evidence", // Their usage repeats a flag.
+	"forward --header-file", "forward --to-ca-file", "accounts set", "holds capture",
+	"audit keygen", "evidence", "holds expire", // Their usage repeats a flag.
 }
 
 func TestEveryFileParameterIsListed(t *testing.T) {
@@ -115,6 +119,7 @@ func TestFileWriters(t *testing.T) {
 	s := e2e.NewSample(t, e2e.ErasureFor(t, "subject")...)
 	s.MustRun(`scribe checkpoint --verifier-key > ledger.pub
 		scribe put p/1 secret --subject ada; scribe erase ada --yes
+		scribe pay transfers/first accounts/bank accounts/ann 100
 		scribe key add admin --role admin --to admin.key`)
 	s.Env = append(s.Env, "SCRIBE_KEY_FROM="+filepath.Join(s.Work, "admin.key"))
 	receiver := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
@@ -124,6 +129,7 @@ func TestFileWriters(t *testing.T) {
 	for _, w := range fileWriters {
 		for situation, script := range w.scripts() {
 			const prelude = `umask 022; cd $(mktemp -d); write() { F=$1; %s; }; rejects() { if write $1; then exit 1; fi; }; set -x; `
+			script = strings.ReplaceAll(script, ".json", cmp.Or(w.extension, ".json"))
 			if code, out := s.Try(fmt.Sprintf(prelude, w.line) + script); code != 0 {
 				t.Errorf("%s, with %s:\n%s", w.line, situation, out)
 			}
