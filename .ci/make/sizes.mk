@@ -5,7 +5,7 @@ SLOW_PACKAGES := $(SIM)/regional ./internal/test/model ./tier/objstore/s3store \
   ./embedded ./internal/admin/fsck ./internal/admin/reconcile ./bench/% ./examples/% $(E2E)/forward $(E2E)/gateway
 SLOW_TESTS := TestCrashAtEveryStepOfStart TestCrashAtEveryStepOfRestore TestFullMemberRecoversAfterOutage \
   TestLedgerOutgrowsUnequalDisks TestScrubRespectsRate TestSnapshotFitsSmallerDisk TestPortable \
-  TestMatrixDetectsWrongPermissions TestCopyThroughThrottledBucket TestRestore TestRestoreErrors TestTierOnS3 \
+  TestMatrixDetectsWrongPermissions TestCopyThroughThrottledBucket TestRestore TestRestoreErrors TestTierOnS3 TestStoreChecks \
   TestStrandedFollowerRecovers TestFullFollowerVotes TestFullFollowerPausesCompactionsForAWhile
 # The tests in files named *_node_test.go start real nodes, and are slow as well.
 NODE_TEST_FILES := $(wildcard */*_node_test.go internal/*/*/*_node_test.go)

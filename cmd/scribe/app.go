@@ -162,6 +162,7 @@ func (a *app) addCommands(root *cobra.Command) {
 		newAuditCommand(env, conn, out, exit),
 		newTamperDemoCommand(env, conn, out, exit))
 	addGroup("Cluster",
+		newInitCommand(env, out, exit),
 		newStatusCommand(run, conn, out),
 		newMembersCommand(run, out),
 		newJoinCommand(run, out),

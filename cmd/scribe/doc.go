@@ -24,6 +24,7 @@
 //	verify    verification of keys, ranges and saved proofs
 //	evidence  creation and display of evidence files
 //	audit     audit and tamper-demo
+//	init      the folders of a new cluster, a further member and a rehearsal
 //	cluster   status, membership and upgrades
 //	region    replication status, failover, failback and reconcile
 //	storage   seal, compact, tier, scrub and store

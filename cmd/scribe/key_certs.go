@@ -48,7 +48,7 @@ not copy it to any node.`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(newCertsCACommand(out, exit),
-		newCertsIssueCommand(out, exit, certs.Node, "node NAME HOST...", "Issue a certificate for a node", 365,
+		newCertsIssueCommand(out, exit, certs.Node, "node NAME HOST...", "Issue a certificate for a node", certs.NodeDays,
 			`Node issues a certificate for a node that clients reach at each HOST. A HOST is
 a name, a wildcard such as *.example.com, or an IP address. List every host that
 appears in a URL, and add 127.0.0.1 or localhost for commands that run on the
@@ -96,7 +96,7 @@ replace the CA, you must reissue every certificate.`,
   scribe certs ca --dir /root/ledger-ca --name 'Example Ltd, ledgers'`,
 		Args: cobra.NoArgs,
 	}
-	cc.flags.addFlags(cmd, 3650)
+	cc.flags.addFlags(cmd, certs.AuthorityDays)
 	cmd.Flags().StringVar(&cc.name, "name", "Scribe Ledger CA", "name of the CA in certificates")
 	cmd.RunE = cc.run
 	return cmd

@@ -31,6 +31,12 @@ const (
 	Operator Role = "operator" // a person who operates the ledger
 )
 
+// The default lifetimes of certificates, in days.
+const (
+	AuthorityDays = 3650
+	NodeDays      = 365
+)
+
 // caName is the base name of a CA's files.
 const caName = "ca"
 
@@ -39,9 +45,10 @@ const backdate = time.Hour
 
 // Authority is a private CA whose certificate and key are in a directory.
 type Authority struct {
-	dir  string
-	cert *x509.Certificate
-	key  crypto.Signer
+	dir    string // receives the certificates that it issues
+	bundle string // the content of ca.pem
+	cert   *x509.Certificate
+	key    crypto.Signer
 }
 
 // NewAuthority creates a CA in dir, creating dir if needed.
@@ -77,13 +84,26 @@ func OpenAuthority(dir string, now time.Time) (*Authority, error) {
 		return nil, fmt.Errorf("%s is not a CA certificate", f.Cert)
 	}
 	key, _ := m.certificate.PrivateKey.(crypto.Signer) // parse returns only signers
-	return &Authority{dir: dir, cert: m.certificate.Leaf, key: key}, nil
+	return &Authority{dir: dir, bundle: c.cert, cert: m.certificate.Leaf, key: key}, nil
+}
+
+// Bundle returns the content of the CA's ca.pem.
+func (a *Authority) Bundle() []byte { return []byte(a.bundle) }
+
+// WritingTo returns the same CA, but its Issue writes to dir.
+func (a *Authority) WritingTo(dir string) *Authority {
+	moved := *a
+	moved.dir = dir
+	return &moved
 }
 
 var (
-	hostName = regexp.MustCompile(`^(\*\.)?([A-Za-z0-9_]([A-Za-z0-9_-]*[A-Za-z0-9_])?\.)*[A-Za-z0-9_]([A-Za-z0-9_-]*[A-Za-z0-9_])?$`)
+	hostName = regexp.MustCompile(`^([A-Za-z0-9_]([A-Za-z0-9_-]*[A-Za-z0-9_])?\.)*[A-Za-z0-9_]([A-Za-z0-9_-]*[A-Za-z0-9_])?$`)
 	fileName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9._-]{0,63}$`)
 )
+
+// IsHostName reports whether a certificate can name a host as text, which is not a wildcard.
+func IsHostName(text string) bool { return len(text) <= 253 && hostName.MatchString(text) }
 
 // Issue writes a certificate and its key to NAME.pem and NAME-key.pem in the CA's directory. hosts
 // lists a node's names, wildcards and IP addresses, and may include a Member URI that identifies
@@ -123,7 +143,7 @@ func (a *Authority) Issue(role Role, name string, hosts []string, lifetime time.
 			return expires, fmt.Errorf("%s is not an address that clients connect to; give the machine's addresses", host)
 		case ip != nil:
 			x.IPAddresses = append(x.IPAddresses, ip)
-		case len(host) <= 253 && hostName.MatchString(host):
+		case IsHostName(strings.TrimPrefix(host, "*.")):
 			x.DNSNames = append(x.DNSNames, strings.ToLower(host))
 		default:
 			return expires, fmt.Errorf("invalid host %q; give names or IP addresses, without a port", host)

@@ -22,6 +22,15 @@ const memberScheme = "scribe"
 
 var ledgerName = regexp.MustCompile(`^[a-z0-9]([a-z0-9.-]{0,61}[a-z0-9])?$`)
 
+// CheckLedgerName returns an error unless name can be the Ledger of a Member.
+func CheckLedgerName(name string) error {
+	if !ledgerName.MatchString(name) {
+		return fmt.Errorf("invalid name %q: expected at most 63 lowercase letters, digits, dots and dashes, "+
+			"with a letter or a digit at each end", name)
+	}
+	return nil
+}
+
 func (m Member) String() string { return fmt.Sprintf("%s://%s/node/%d", memberScheme, m.Ledger, m.ID) }
 
 func memberOf(uri *url.URL) (m Member, ok bool) {

@@ -23,6 +23,12 @@ type MasterKeys struct {
 	isPartial, lacksFirst bool
 }
 
+// NewMasterKey returns the content of a master key file with one new key.
+func NewMasterKey() []byte {
+	key := newSecret()
+	return []byte(base64.StdEncoding.EncodeToString(key[:]) + "\n")
+}
+
 // ParseMasterKeys parses a file with one key per line, each 32 bytes in base64. Empty lines and lines
 // that start with # are ignored.
 func ParseMasterKeys(file []byte) (*MasterKeys, error) {

@@ -24,6 +24,7 @@ const (
 var layers = []map[string]string{
 	{
 		"internal/base/timeline": "",
+		"deploy/prometheus":      "",
 	},
 	{
 		"internal/admin/bulk/spool":   "",
@@ -190,6 +191,7 @@ var layers = []map[string]string{
 	{
 		"internal/admin/doctor": `bootstrap certs checklist client condition config diag dial fsck humanize
 			identity manifest raft runbook vfs`,
+		"internal/admin/setup": "archive bootstrap certs client config objopen objstore prometheus sign subject userfile",
 		"internal/cluster/lifecycle": `archive backup config datadir discovery failover identity keybackup node objstore ownership recovery
 			tier vfs wal`,
 		"internal/server/wiring": `backup config datadir diag diskspace failover httpapi identity ledger masterkey membership node
@@ -203,7 +205,7 @@ var layers = []map[string]string{
 		"embedded/embeddedtest": "client embedded",
 		"cmd/scribe": `access accounts archive audit auditfeed awskms backoff backup books bootstrap bulk calljson certs checklist client
 			config cosig datafile diag dial doctor erasure evidence failback forward fsck gateway history holdexpiry httpapi httpserver humanize identity index inspect integer jsonfilter keybackup lake masterkey migrate objopen
-			logflow objstore plaintext position readlog readonly reconcile recovery reload segfile sign sstable subject system tlog transfer trust userfile vfs
+			logflow objstore plaintext position readlog readonly reconcile recovery reload segfile setup sign sstable subject system tlog transfer trust userfile vfs
 			wiring witness xlsx`,
 		"cmd/scribe-cluster": "certs client config diag identity signer vfs",
 		"cmd/scribe-demo":    "client diag",
@@ -229,7 +231,7 @@ var testKits = []string{
 
 // harnesses are the directories whose packages may import anything and are imported by no
 // production package.
-var harnesses = []string{"bench", "deploy", "examples", "fuzz", "internal/test"}
+var harnesses = []string{"bench", "deploy/container", "examples", "fuzz", "internal/test"}
 
 // A sourceFile is a Go file of a production package, or one of that package's tests.
 type sourceFile struct {

@@ -37,7 +37,7 @@ func TestPackages(t *testing.T) {
 	host(t, `echo '# new' >> "$1/deploy/package/scribe.toml"`, source)
 	build(t, source, "v2.0.0", "2")
 	for name, test := range map[string]func(*machine){"deb": testDeb, "rpm": testRPM, "purge": testPurge, "files": testFiles,
-		"service": testService, "cluster": testCluster, "full-disk": testFullDisk, "root": testRootsFiles} {
+		"service": testService, "cluster": testCluster, "folder": testInitFolder, "full-disk": testFullDisk, "root": testRootsFiles} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			test(boot(t, root, out))

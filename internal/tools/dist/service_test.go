@@ -72,6 +72,23 @@ func testCluster(m *machine) {
 	m.outlivesWatchdog()
 }
 
+// The folders of scribe init start unchanged as the service, with their data in the service's directory.
+// The stores are folders, which the unit must be allowed to write.
+func testInitFolder(m *machine) {
+	const asAdmin = "export SCRIBE_ENDPOINT=https://127.0.0.1:8001 SCRIBE_CA_FILE=/root/payments/public/ca.pem " +
+		"SCRIBE_KEY_FROM=/root/payments/secrets/admin-access.key;"
+	m.run("dpkg -i /dist/1/*.deb; install -d -o scribe /mnt/stores")
+	m.editUnit("ReadWritePaths=/mnt/stores")
+	m.run("cd /root; scribe init --name payments --nodes 127.0.0.1 --archive /mnt/stores/archive --key-store /mnt/stores/keys")
+
+	m.follow("docs/getting-started/install.md", "folder", "/root/payments")
+	m.await(asAdmin + "scribe put k v --subject ann")
+	m.run(asAdmin + "scribe get k --verifier-key /root/payments/public/ledger.pub; test -e /var/lib/scribe/LOCK")
+
+	m.run("rm /etc/scribe/admin-access.key; systemctl reload scribe; systemctl restart scribe")
+	m.await(asAdmin + "scribe doctor")
+}
+
 // Machines with the same configuration discover each other by broadcast from inside the hardened
 // unit. The first machine hosts the bridge.
 func testDiscovery(t *testing.T, machines ...*machine) {

@@ -6,7 +6,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -24,6 +23,8 @@ type backupDrill struct {
 	work string
 	env  []string
 	here *strings.Replacer
+
+	raftPort string
 }
 
 func newBackupDrill(t *testing.T) *backupDrill {
@@ -36,7 +37,8 @@ func newBackupDrill(t *testing.T) *backupDrill {
 	_, raft, _ := net.SplitHostPort(ports[1])
 	d := &backupDrill{t: t, work: t.TempDir(), env: []string{"AWS_ACCESS_KEY_ID=" + s3.AccessKey, "AWS_SECRET_ACCESS_KEY=" + s3.SecretKey,
 		"AWS_EC2_METADATA_DISABLED=true"}}
-	d.here = strings.NewReplacer("10.0.0.", "127.0.78.", "10.1.0.", "127.0.79.", ":8001", ":"+http, ":9001", ":"+raft, "/var/lib/scribe", "data")
+	d.raftPort = raft
+	d.here = strings.NewReplacer("10.0.0.", "127.0.78.", "10.1.0.", "127.0.79.", ":8001", ":"+http)
 	for _, store := range []string{"SCRIBE_TIER_S3_", "SCRIBE_ERASURE_S3_"} {
 		d.env = append(d.env, store+"ENDPOINT="+s3.Endpoint, store+"PATH_STYLE=true", store+"REGION="+s3.Region)
 	}
@@ -44,7 +46,7 @@ func newBackupDrill(t *testing.T) *backupDrill {
 }
 
 func (d *backupDrill) command(machine string, lines ...string) *exec.Cmd {
-	cmd := exec.Command("bash", "-c", "set -e\n"+d.here.Replace(strings.Join(lines, "\n")))
+	cmd := exec.Command("bash", "-c", "set -e\n"+d.here.Replace(spellOutPorts(strings.Join(lines, "\n"), d.raftPort)))
 	cmd.Dir = filepath.Join(d.work, machine)
 	cmd.Env = append(append(e2e.CleanEnv(), d.env...), "PATH="+e2e.BinDir()+":"+os.Getenv("PATH"), "HOME="+cmd.Dir, "XDG_CONFIG_HOME="+cmd.Dir)
 	return cmd
@@ -60,30 +62,17 @@ func (d *backupDrill) shell(machine string, lines ...string) string {
 	return string(out)
 }
 
-// prepare creates a machine with the page's configuration. A prefix other than "payments" also removes
-// cluster.initial.
-func (d *backupDrill) prepare(machine, addr, ledger, prefix string, id int) {
-	d.shell("", fmt.Sprintf("mkdir %[1]s; scribe certs node %[1]s %[2]s --ledger %[3]s --node-id %[4]d; cp ca.pem *.key %[1]s; "+
-		"cp certs/%[1]s.pem %[1]s/node.pem; cp certs/%[1]s-key.pem %[1]s/node-key.pem", machine, addr, ledger, id))
-	toml := strings.NewReplacer(`name = "payments"`, `name = "`+ledger+`"`, `prefix = "payments"`, `prefix = "`+prefix+`"`).Replace(
-		d.here.Replace(strings.Join(e2e.Commands(d.t, backupPage, "backup-toml"), "\n")))
-	if prefix != "payments" {
-		toml = regexp.MustCompile("initial = .*").ReplaceAllString(toml, "")
-	}
-	for _, name := range []string{"scribe.toml", "rehearsal.toml"} {
-		testkit.NoError(d.t, os.WriteFile(filepath.Join(d.work, machine, name), []byte(toml), 0o600))
-	}
-}
-
-func (d *backupDrill) launch(machine, line string, n int) *e2e.Process {
-	args := strings.Fields(d.here.Replace(strings.ReplaceAll(line, "$n", fmt.Sprint(n))))[1:]
-	return e2e.Launch(d.t, e2e.Options{Cwd: filepath.Join(d.work, machine), Args: args, Env: d.env})
+// launch starts a node with a documented command. It repeats the folder's addresses, which e2e.Launch
+// would override.
+func (d *backupDrill) launch(machine, line, host string) *e2e.Process {
+	line += " --listen " + host + ":8001 --raft-listen " + host + ":" + d.raftPort
+	return e2e.Launch(d.t, e2e.Options{Cwd: filepath.Join(d.work, machine), Args: strings.Fields(d.here.Replace(line))[1:], Env: d.env})
 }
 
 func (d *backupDrill) awaitReady(addrs ...string) {
 	for _, addr := range addrs {
 		e2e.Eventually(d.t, func() string {
-			if out, err := d.command("", "curl -fsS --cacert ca.pem https://"+addr+":8001/readyz").CombinedOutput(); err != nil {
+			if out, err := d.command("", "curl -fsS --cacert secrets/ca.pem https://"+addr+":8001/readyz").CombinedOutput(); err != nil {
 				return string(out)
 			}
 			return ""
@@ -96,11 +85,10 @@ func (d *backupDrill) awaitReady(addrs ...string) {
 func TestBackupPage(t *testing.T) {
 	t.Parallel()
 	d, members := newBackupDrill(t), []string{"10.0.0.1", "10.0.0.2", "10.0.0.3"}
-	d.shell("", "scribe certs ca; cp certs/ca.pem .; scribe key new admin-access.key; umask 077; head -c 32 /dev/urandom | base64 > master.key")
-	for i, addr := range members {
-		d.prepare(fmt.Sprint("old", i+1), addr, "payments", "payments", i+1)
-		d.launch(fmt.Sprint("old", i+1),
-			"scribe-node --config scribe.toml --node-id $n --listen 10.0.0.$n:8001 --raft-listen 10.0.0.$n:9001 --admin-key-file admin-access.key", i+1)
+	d.shell("", "scribe init --name payments --nodes "+strings.Join(members, ",")+
+		" --archive s3://acme-archive/payments --key-store s3://acme-keys/payments", "mv payments/secrets .")
+	for i, host := range members {
+		d.launch("", fmt.Sprintf("scribe-node --config payments/node%d/scribe.toml", i+1), host)
 	}
 	d.awaitReady(members...)
 	d.shell("", e2e.Commands(t, backupPage, "backup-setup")...)
@@ -110,11 +98,10 @@ func TestBackupPage(t *testing.T) {
 	nightly := e2e.Commands(t, backupPage, "backup-nightly")
 	d.shell("", nightly...)
 
-	d.prepare("rehearsal", "10.1.0.1", "rehearsal", "rehearsal", 1)
-	d.shell("", "cp ledger.pub erasures.ndjson rehearsal")
+	d.shell("", "mkdir rehearsal; cp -r secrets erasures.ndjson backup-access.key rehearsal")
 	lines := e2e.Commands(t, backupPage, "backup-rehearse")
 	d.shell("rehearsal", lines[:2]...)
-	rehearsal := d.launch("rehearsal", lines[2], 1)
+	rehearsal := d.launch("rehearsal", lines[2], "10.1.0.1")
 	d.awaitReady("10.1.0.1")
 	d.shell("rehearsal", append(lines[3:], "scribe get people/1", "test $(scribe index query city --eq Oslo --verifier-key restored.pub | grep -c orders/) = 20",
 		"scribe erase person-1 --yes")...)

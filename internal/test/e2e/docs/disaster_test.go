@@ -10,7 +10,7 @@ import (
 
 const disasterPage = "docs/operations/disaster.md"
 
-const loseDisks = "crash 1 2 3; rm -r node?/scribe-data"
+const loseDisks = "crash 1 2 3; rm -r payments/node?/scribe-data"
 
 // disasterTools are the shell functions with which the drill plays the machines and the waiting
 // operator. The production page has started the nodes 1 to 3, and the customers page the auditor.
@@ -18,12 +18,11 @@ const disasterTools = `
 PID=(none $(jobs -p))
 AUDITOR=${PID[4]}
 crash() { for n; do kill -9 ${PID[n]}; done; for n; do wait ${PID[n]} || true; done; }
-boot() { for n; do start node$n; PID[n]=$!; done; }
-await() { for try in $(seq 240); do "$@" > await.out 2>&1 && return; sleep 0.5; done; cat await.out; return 1; }
+boot() { for n; do scribe-node --config payments/node$n/scribe.toml > node$n.log 2>&1 & PID[n]=$!; done; }
 owns_stores() { test "$(scribe store | grep -c 'owner   this cluster')" = 2; }
 has_steps() { scribe disaster | grep -x "remaining $1"; }
 is_erased() { (scribe get $1 2>&1 || true) | grep erased; }
-is_fenced() { curl -sS --cacert certs/ca.pem -H "Authorization: Bearer $(cat admin-access.key)" https://${HOST[$1]}:8001/health | grep fenced_by_recovery; }
+is_fenced() { admin_get $1 health | grep fenced_by_recovery; }
 `
 
 // A disasterDrill builds a script that continues the production page with the disaster page's commands.
@@ -41,18 +40,18 @@ func (d *disasterDrill) serve(name string, nodes ...string) {
 	lines := d.block(name)
 	last := len(lines) - 1
 	for _, n := range nodes {
-		d.add("(cd node" + n)
+		d.add("(cd payments/node" + n)
 		d.add(lines[:last]...)
 		d.add("exec "+lines[last], ") > node"+n+".log 2>&1 &", "PID["+n+"]=$!")
 	}
 	for _, n := range nodes {
-		d.add("await ready ${HOST[" + n + "]}")
+		d.add("ready ${HOST[" + n + "]}")
 	}
 }
 
 // runOn runs a block on the machine of a node.
 func (d *disasterDrill) runOn(name, node string) {
-	d.add("(cd node" + node)
+	d.add("(cd payments/node" + node)
 	d.add(d.block(name)...)
 	d.add(")")
 }
@@ -65,7 +64,7 @@ func (d *disasterDrill) recoverSurvivor() {
 
 // joinOthers gives the stopped nodes 2 and 3 empty directories, and joins them to the survivor.
 func (d *disasterDrill) joinOthers() {
-	d.add("rm -r node[23]/scribe-data")
+	d.add("rm -r payments/node[23]/scribe-data")
 	d.serve("disaster-join", "2")
 	d.serve("disaster-join", "3")
 }
@@ -110,18 +109,19 @@ func TestDisasterPage(t *testing.T) {
 	d.finish("erasures, backup")
 
 	d.add("scribe put shop/after-backup 1; scribe seal; scribe tier", loseDisks)
+	d.add("rm -r payments/node3", "scribe init member ${HOST[3]} --node-id 3 --secrets payments/secrets --dir payments/node3")
 	d.add(d.block("disaster-compare")...)
 	d.add(d.block("disaster-from-archive")...)
 	d.serve("disaster-restore", "1", "2", "3")
 	d.finish(stepsAfterAll)
 
-	d.add("scribe seal; scribe tier", loseDisks, "sed -i s,payments/keys,second/keys, node?/scribe.toml")
+	d.add("scribe seal; scribe tier", loseDisks, "sed -i s,payments/keys,second/keys, payments/node?/scribe.toml")
 	d.add(d.block("disaster-keys-from")...)
 	d.serve("disaster-restore", "1", "2", "3")
 	d.finish(stepsAfterAll)
 
 	d.add("scribe erase customer-2 --yes --access-key-file shop-access.key", "scribe subject list --json > erasures.ndjson", loseDisks,
-		"sed -i 's,second/keys,third/keys,; s,payments/archive,third/archive,' node?/scribe.toml", "unset SCRIBE_ARCHIVE_RESTORE_KEYS_FROM")
+		"sed -i 's,second/keys,third/keys,; s,payments/archive,third/archive,' payments/node?/scribe.toml", "unset SCRIBE_ARCHIVE_RESTORE_KEYS_FROM")
 	d.add(d.block("disaster-from-backup")...)
 	d.serve("disaster-restore", "1", "2", "3")
 	d.add("if scribe get shop/customers/bob 2> refusal; then exit 1; fi", "grep withheld refusal") // only the replay knows of this erasure
@@ -159,21 +159,23 @@ func TestDisasterPageFences(t *testing.T) {
 
 	// The rehearsal has a copy of node 1, which stays down, so production cannot tell it from a disaster.
 	d.add("crash 1", "await scribe put shop/before-rehearsal kept",
-		"configure node4 ${HOST[4]} payments 1", "cp -a node1/scribe-data node4",
-		"if env -u SCRIBE_CA_FILE -u SCRIBE_KEY_FROM scribe recover node4/scribe-data --yes 2> refusal; then exit 1; fi",
+		"scribe init member ${HOST[4]} --node-id 1 --secrets payments/secrets --dir payments/node4",
+		`sed -i '/^join/d; $a [signing]\nkey_file = "signing.key"' payments/node4/scribe.toml`,
+		"cp -a payments/node1/{scribe-data,signing.key} payments/node4",
+		"if env -u SCRIBE_CA_FILE -u SCRIBE_KEY_FROM scribe recover payments/node4/scribe-data --yes 2> refusal; then exit 1; fi",
 		"grep 'still has a leader' refusal", "scribe verify shop/balances/ann --verifier-key ledger.pub",
-		"scribe recover node4/scribe-data --yes --force --members 1=${HOST[4]}:9001",
+		"scribe recover payments/node4/scribe-data --yes --force --members 1=${HOST[4]}:9001",
 		"boot 4", "await is_fenced 2", "await is_fenced 3",
 		"await scribe get shop/balances/ann"+withState+atRehearsal,
 		"scribe trust accept-loss --verifier-key ledger.pub"+atRehearsal,
 		"REHEARSAL=$(scribe checkpoint --verifier-key"+atRehearsal+" | cut -d+ -f1)", "crash 4 2")
 	d.runOn("disaster-unfence", "2")
-	d.add("boot 2", "await ready ${HOST[2]}", "await ready ${HOST[3]}",
+	d.add("boot 2", "ready ${HOST[2]}", "ready ${HOST[3]}",
 		"await scribe put shop/after-rehearsal kept", "if scribe get shop/after-rehearsal"+withState+"; then exit 1; fi",
 		"if scribe trust accept-loss"+withState+"; then exit 1; fi")
 	d.add(d.block("disaster-clients-back")...)
 	d.add("scribe get shop/before-rehearsal"+withState, "scribe verify shop/after-rehearsal --verifier-key ledger.pub",
-		"boot 1", "await ready ${HOST[1]}")
+		"boot 1", "ready ${HOST[1]}")
 
 	d.add("crash 1", "await scribe put shop/only-old acknowledged", "scribe get shop/only-old"+withState,
 		"scribe pay shop/transfers/lost shop/balances/source shop/balances/till 7 --access-key-file shop-access.key", "crash 2 3")

@@ -110,7 +110,7 @@ func runInCheckout(t *testing.T, launcher string, steps ...string) string {
 	}
 	ports := strings.NewReplacer(":8001", fmt.Sprint(":", httpPort), ":8002", fmt.Sprint(":", httpPort+1),
 		":8003", fmt.Sprint(":", httpPort+2), ":9001", fmt.Sprint(":", raftPort))
-	return runSession(t, ports.Replace(strings.Join(slices.Concat(script, steps), "\n")))
+	return runSession(t, ports.Replace(spellOutPorts(strings.Join(slices.Concat(script, steps), "\n"), strconv.Itoa(raftPort))))
 }
 
 // consecutivePorts returns the first of n consecutive unused ports.

@@ -103,6 +103,8 @@ func prepare(s *e2e.Sample, command string) {
 	case "holds capture", "holds void", "holds expire":
 		s.MustRun(openBook + "; scribe holds reserve transfers/7 wallets/ann 50 --for 1s")
 		s.MustRun("sleep 2") // The hold's deadline and the node's Date header both count whole seconds.
+	case "init member", "init rehearsal":
+		s.MustRun("scribe init --name payments --nodes 10.0.0.1 --archive s3://acme-archive/payments --key-store s3://acme-keys/payments --no-store-check")
 	case "certs node", "certs client", "certs operator":
 		s.MustRun("scribe certs ca")
 	case "context use", "context remove", "context list":

@@ -31,11 +31,10 @@ scribe seal
 scribe tier
 scribe backup $BACKUP --access-key-file backup-access.key --prune-after 1s
 scribe fsck --bucket $BACKUP
-scribe fsck --bucket s3://$ARCHIVE/prod/payments/archive
-scribe tier copy s3://$ARCHIVE/prod/payments/archive s3://$KEYS/prod/copy
-configure second ${HOST[4]} second 1
-scribe restore $BACKUP second/scribe-data
-start second
+scribe fsck --bucket $ARCHIVE
+scribe tier copy $ARCHIVE s3://scribe/copy
+scribe init rehearsal ${HOST[4]} --name second --backup $BACKUP --secrets payments/secrets
+scribe-node --config second/scribe.toml > second.log 2>&1 &
 ready ${HOST[4]}
 scribe disaster done erasures --endpoint https://${HOST[4]}:8001
 scribe tier evict
@@ -66,13 +65,12 @@ func TestStores(t *testing.T) {
 
 // runLifeCycle keeps the backup in the bucket of the keys.
 func runLifeCycle(t *testing.T, server *s3test.Server, archive, keys string) {
-	changes := []string{`prefix = "`, `prefix = "prod/`,
-		"ARCHIVE=scribe KEYS=scribe BACKUP=s3://scribe/", fmt.Sprintf("ARCHIVE=%s KEYS=%s BACKUP=s3://%[2]s/prod/", archive, keys)}
+	changes := []string{"s3://scribe/payments/archive", "s3://" + archive + "/prod/payments/archive", "s3://scribe/", "s3://" + keys + "/prod/"}
 	if server.EnforcesPolicies() {
 		policies := map[string][]s3test.Statement{keys: documentedPolicy(t, keys)}
 		if archive != keys {
 			policies[archive] = documentedPolicy(t, archive, "Versioning", "Object Lock")
-			changes = append(changes, `/archive" }`, `/archive", object_lock = true, object_lock_mode = "governance", object_lock_retention = "1h" }`)
+			changes = append(changes, "scribe init --name", "SCRIBE_TIER_S3_OBJECT_LOCK=true SCRIBE_TIER_S3_OBJECT_LOCK_RETENTION=1h scribe init --name")
 		}
 		c, err := server.Restrict(t.Context(), policies)
 		if err != nil {
@@ -93,7 +91,7 @@ func runLifeCycle(t *testing.T, server *s3test.Server, archive, keys string) {
 	runProduction(t, server, afterProduction, changes...)
 
 	// Of the three subjects, only customer-2 still has a key.
-	for _, prefix := range []string{"prod/payments/keys/", "prod/backup/", "prod/second/keys/"} {
+	for _, prefix := range []string{"prod/payments/keys/", "prod/backup/", "prod/payments/keys-second/"} {
 		listed, err := server.Client().ListObjectsV2(t.Context(), &s3.ListObjectsV2Input{Bucket: &keys, Prefix: &prefix})
 		if err != nil {
 			t.Fatal(err)

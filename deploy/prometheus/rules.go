@@ -1,0 +1,9 @@
+// Package prometheus gives scribe init the alert rules in this folder.
+package prometheus
+
+import _ "embed"
+
+// AlertRules is the content of alerts.yml.
+//
+//go:embed alerts.yml
+var AlertRules string

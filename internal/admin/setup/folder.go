@@ -1,0 +1,62 @@
+package setup
+
+import (
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/scribe-ledger/scribe/internal/base/userfile"
+)
+
+// The names of the folders and files.
+const (
+	SecretsDir = "secrets"
+	PublicDir  = "public"
+
+	SettingsFile = "scribe.toml"
+	CAFile       = "ca.pem"
+	AdminKeyFile = "admin-access.key"
+
+	masterKeyFile   = "master.key"
+	signingKeyFile  = "signing.key"
+	verifierKeyFile = "ledger.pub"
+)
+
+// NodeDir returns the name of a member's folder, which is also that of its certificate.
+func NodeDir(id uint64) string { return fmt.Sprintf("node%d", id) }
+
+// files holds the content of a folder, by file name.
+type files map[string][]byte
+
+// Only the owner can access what is written, except for the public folder.
+const (
+	privateDirMode fs.FileMode = 0o700
+	publicDirMode  fs.FileMode = 0o777
+)
+
+// write writes the files to dir, which it creates with dirMode if necessary.
+func (f files) write(dir string, dirMode fs.FileMode) error {
+	if err := os.MkdirAll(dir, dirMode); err != nil {
+		return err
+	}
+
+	for name, content := range f {
+		target, err := userfile.Resolve(filepath.Join(dir, name))
+		if err != nil {
+			return err
+		}
+		if err := target.Replace(dirMode&userfile.Public, userfile.Bytes(content)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkAbsent returns an error if dir exists.
+func checkAbsent(dir string) error {
+	if _, err := os.Lstat(dir); err == nil {
+		return fmt.Errorf("%s already exists, and is never overwritten; name a new folder with --dir", dir)
+	}
+	return nil
+}
