@@ -92,7 +92,9 @@ func (t *backupRun) markRewind(ctx context.Context) error {
 
 	var store objstore.Store = t.rewinding
 	if t.rewinding == nil {
-		store, t.rewinding = t.store, &rewindingStore{Store: t.store, run: rand.Text()}
+		// The first mark replaces that of any other run, so it cannot go through the guard.
+		store = t.store
+		t.rewinding = &rewindingStore{Store: t.store, run: rand.Text()}
 	}
 	return t.retry.Do(ctx, func(ctx context.Context) error { return archive.BeginRewind(ctx, store, t.rewinding.run) })
 }

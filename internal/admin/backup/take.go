@@ -320,7 +320,7 @@ func (t *backupRun) extendHistory(ctx context.Context, p archive.Publication) er
 	switch {
 	case errors.Is(err, archive.ErrBehind): // for example, a member that has not compacted yet
 		return retryError{&HistoryError{err}}
-	case !errors.As(err, new(*archive.ConflictError)):
+	case !errors.As(err, new(*archive.ConflictError)): // success, or a failure that says nothing about the history
 		return err
 	case t.TakeOver: // with what an interrupted backup has left
 		t.mustRewind = true
