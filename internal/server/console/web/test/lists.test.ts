@@ -1,4 +1,4 @@
-import type { Page } from "playwright-core";
+import type { Page, Route } from "playwright-core";
 import { Client } from "scribe-ledger";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { problemOf } from "../../../../../sdk/typescript/test/harness.js";
@@ -212,4 +212,26 @@ test("a download of changes has erased values, and rows that lie far apart", asy
       { key: `${prefix}b`, proven: "inclusion", value: "kept", subject: "ben" },
     ]);
   }
+});
+
+test("a download of changes has no row twice if a match is erased meanwhile", async () => {
+  const erasing = await new Ledger().withErasure().start();
+  onTestFinished(() => erasing.remove());
+  const writer = new Client(erasing.url);
+  await writer.putJson("log/ann", { n: 0 }, { subject: "ann" });
+  await putMany(writer, "log/", 1100);
+
+  const page = await open(`${erasing.url}/ui#/browse?view=changes&prefix=log/&filter=n>=0`);
+  await seeText(page, "Verified: included");
+  await openDownload(page);
+  // The erasure comes between the list of the first page and the request for its proof.
+  const eraseAfter = async (route: Route) => {
+    const response = await route.fetch();
+    await writer.erase("ann");
+    await route.fulfill({ response });
+  };
+  await page.route(/\/v1\/entries.*keys_only/, eraseAfter, { times: 1 });
+
+  const keys = (await saveRows(page)).map(({ key }) => key);
+  expect(keys).toEqual(Array.from({ length: 1100 }, (_, n) => `log/${n}`));
 });

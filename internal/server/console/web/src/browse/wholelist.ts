@@ -73,7 +73,10 @@ async function* readChanges(ledger: Ledger, query: Query, signal: AbortSignal): 
     if (page.length === 0) return;
 
     const last = page[page.length - 1].seq;
-    yield* proveChanges(ledger, selection, page);
+    for await (const row of proveChanges(ledger, selection, page)) {
+      // If a match has been erased since the page was listed, its proof extends into the next page.
+      if (row.seq <= last) yield row;
+    }
 
     if (page.length < PAGE_ROWS) return;
     from = last + 1n;

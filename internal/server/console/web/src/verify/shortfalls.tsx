@@ -1,11 +1,12 @@
 import type { Evidence, EvidenceSum } from "scribe-ledger";
+import { mayOmitReadable } from "../browse/matches.js";
 import { Notice, UserText } from "../ui/index.js";
 
 /** Warns of each reason for which `scribe verify` fails although the file is valid. */
 export function Shortfalls({ evidence }: { evidence: Evidence }) {
   return (
     <>
-      {mayOmitReadable(evidence) && (
+      {mayBeIncomplete(evidence) && (
         <Notice tone="warning" title="The answer may be incomplete">
           Matching documents may be missing from the records and their totals. See “Not covered”.
         </Notice>
@@ -21,11 +22,11 @@ export function Shortfalls({ evidence }: { evidence: Evidence }) {
 }
 
 export function hasShortfall(evidence: Evidence): boolean {
-  return mayOmitReadable(evidence) || findEmptySums(evidence).length > 0;
+  return mayBeIncomplete(evidence) || findEmptySums(evidence).length > 0;
 }
 
-function mayOmitReadable({ claim }: Evidence): boolean {
-  return "index" in claim && !claim.coverage.complete && !claim.coverage.onlyErased;
+function mayBeIncomplete({ claim }: Evidence): boolean {
+  return "index" in claim && mayOmitReadable(claim.coverage);
 }
 
 function findEmptySums({ sums, records }: Evidence): EvidenceSum[] {
