@@ -14,9 +14,10 @@ mkdir -p "$release/.bin"
 cp "$programs/versitygw" "$release/.bin"
 
 # The release's own tests run its shell and Java examples, which use only the programs. The skipped
-# tests compare the pages with the programs' lists of settings, commands and metrics.
+# tests compare the pages with the programs' lists of settings, commands and metrics, or run the
+# examples in the programs' help, which are not the release's.
 go test -C "$release" -count 1 -parallel 4 -timeout 30m ./internal/test/e2e/docs \
-  -skip '^Test(ExampleConfiguration|Help|MetricsPage|ToolMistakes|GoClientGuide)$' || status=1
+  -skip '^Test(ExampleConfiguration|Help|HelpExamples|MetricsPage|ToolMistakes|GoClientGuide)$' || status=1
 go test -C "$release" -count 1 -timeout 20m -tags java ./internal/test/e2e/java -run '^TestPaymentsExample$' || status=1
 
 # The other examples import a library, so they run in a copy of the checkout that has the release's pages.
@@ -26,6 +27,7 @@ mkdir "$copy"
 git ls-files -z --cached --others --exclude-standard | tar -c --null --ignore-failed-read -T - | tar -x -C "$copy"
 rm -r "$copy/docs" "$copy/examples"
 cp -R "$release"/{README.md,docs,examples} "$copy"
+cp "$release/sdk/python/tests/test_docs.py" "$copy/sdk/python/tests" # knows what those pages assume
 enter_tree "$copy"
 
 go test -count 1 ./examples/... || status=1
