@@ -122,7 +122,7 @@ func (c Cluster) writeSecrets(dir string, secrets folder, verifierKey []byte) (*
 	secrets.files[SettingsFile] = secrets.settings.Format()
 	secrets.files[verifierKeyFile] = verifierKey
 	secrets.files["README.txt"] = secretsNote
-	if err := secrets.files.write(dir, privateDirMode); err != nil {
+	if err := secrets.files.write(dir, privateModes); err != nil {
 		return nil, err
 	}
 
@@ -148,7 +148,7 @@ func (c Cluster) writePublic(dir string, ca *certs.Authority, verifierKey []byte
 		"prometheus.yml": scrape.Bytes(),
 		"alerts.yml":     []byte(prometheus.AlertRules),
 	}
-	return public.write(dir, publicDirMode)
+	return public.write(dir, publicModes)
 }
 
 func (c Cluster) listHTTPAddrs() []string {

@@ -29,15 +29,17 @@ func NodeDir(id uint64) string { return fmt.Sprintf("node%d", id) }
 // files holds the content of a folder, by file name.
 type files map[string][]byte
 
-// Only the owner can access what is written, except for the public folder.
-const (
-	privateDirMode fs.FileMode = 0o700
-	publicDirMode  fs.FileMode = 0o777
+// modes holds the permissions of a folder and of its files, before the umask applies.
+type modes struct{ dir, file fs.FileMode }
+
+var (
+	privateModes = modes{dir: 0o700, file: userfile.Private}
+	publicModes  = modes{dir: 0o777, file: userfile.Public}
 )
 
-// write writes the files to dir, which it creates with dirMode if necessary.
-func (f files) write(dir string, dirMode fs.FileMode) error {
-	if err := os.MkdirAll(dir, dirMode); err != nil {
+// write writes the files to dir, which it creates if necessary.
+func (f files) write(dir string, m modes) error {
+	if err := os.MkdirAll(dir, m.dir); err != nil {
 		return err
 	}
 
@@ -46,7 +48,7 @@ func (f files) write(dir string, dirMode fs.FileMode) error {
 		if err != nil {
 			return err
 		}
-		if err := target.Replace(dirMode&userfile.Public, userfile.Bytes(content)); err != nil {
+		if err := target.Replace(m.file, userfile.Bytes(content)); err != nil {
 			return err
 		}
 	}

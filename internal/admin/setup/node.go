@@ -100,7 +100,7 @@ func (n *node) check() error {
 func (n *node) write(dir string, ca *certs.Authority) error {
 	n.files[SettingsFile] = n.formatSettings()
 	n.files[CAFile] = ca.Bundle()
-	if err := n.files.write(dir, privateDirMode); err != nil {
+	if err := n.files.write(dir, privateModes); err != nil {
 		return err
 	}
 
