@@ -787,7 +787,7 @@ class AsyncClient:
         encoded = encode_keys(keys)
         consistency = await self._stale.begin(stale, max_staleness)
         if self._verified:
-            await self._verified.reached.require(as_of, consistency)
+            await self._verified.reached.ensure(as_of, consistency)
         entries, _ = await self._reads.get_many(encoded, as_of, consistency)
         return entries
 
@@ -1078,7 +1078,7 @@ class AsyncClient:
             return await read()
         if seq is not None:
             return await self._verified.reached.read_version(seq, consistency, read)
-        await self._verified.reached.require(as_of, consistency)
+        await self._verified.reached.ensure(as_of, consistency)
         return await read()
 
     def _start_list(

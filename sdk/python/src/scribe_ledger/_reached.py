@@ -17,7 +17,7 @@ from ._trust import Trust
 class ReachedCheck:
     """A proof as of a later seq than the ledger has is valid, but describes an earlier state.
 
-    Every proof must cover the pin and the client's own writes, so a read that follows `require`
+    Every proof must cover the pin and the client's own writes, so a read that follows `ensure`
     cannot do that.
     """
 
@@ -26,7 +26,7 @@ class ReachedCheck:
         self._trust = trust
         self._own = own
 
-    async def require(self, as_of: AsOf, consistency: Consistency) -> None:
+    async def ensure(self, as_of: AsOf, consistency: Consistency) -> None:
         """Raise InconclusiveError if as_of is a seq that the ledger lacks."""
         if isinstance(as_of, int) and as_of >= self._own.known_size:
             await self._pin_covering(as_of, consistency)
@@ -40,14 +40,14 @@ class ReachedCheck:
         if entry or was_known:
             return entry
 
-        await self.require(seq, consistency)
+        await self.ensure(seq, consistency)
         return await read()
 
     def guard_list(self, as_of: AsOf, start: StartList) -> StartList:
-        """Return a list that calls `require` before its first request."""
+        """Return a list that calls `ensure` before its first request."""
 
         async def read(consistency: Consistency) -> Entries:
-            await self.require(as_of, consistency)
+            await self.ensure(as_of, consistency)
             async with aclosing(start(consistency)) as entries:
                 async for entry in entries:
                     yield entry

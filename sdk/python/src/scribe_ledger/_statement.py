@@ -83,7 +83,7 @@ async def read_statement(
     listing: Listing,
 ) -> Lines:
     if reached and before:
-        await reached.require(before - 1, LINEARIZABLE)
+        await reached.ensure(before - 1, LINEARIZABLE)
     page: list[StatementLine] = []
     async with aclosing(take(_read_lines(reads, key, before, listing), listing.limit)) as lines:
         while True:
