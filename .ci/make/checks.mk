@@ -30,13 +30,15 @@ VERIFIER_TESTS := ./httpapi ./internal/test/model
 COMMA := ,
 REJECTIONS := $(abspath $(BIN))/rejections
 COVER_VERIFIERS = $(GO_TEST) -count 1 -coverpkg $(subst $() ,$(COMMA),$(strip $(VERIFIERS)))
+# Makes Node.js load the TypeScript SDK's modules instead of its bundle, whose rejections are not recorded.
+UNBUNDLED_SDK := NODE_OPTIONS="$$NODE_OPTIONS --conditions=module"
 
 .PHONY: rejections
 rejections: export TEST_REJECTIONS := $(REJECTIONS)/sdks.log
 rejections: build ## check that a test reaches each rejection of the three verifiers (needs what test-sdk needs)
 	rm -rf $(REJECTIONS) && mkdir $(REJECTIONS)
 	@set -e; for sdk in $(SDKS); do $(SDK_MAKE) test; done
-	$(COVER_VERIFIERS) -coverprofile $(REJECTIONS)/scenarios.out -tags sdk -parallel 4 $(E2E)/sdk
+	$(UNBUNDLED_SDK) $(COVER_VERIFIERS) -coverprofile $(REJECTIONS)/scenarios.out -tags sdk -parallel 4 $(E2E)/sdk
 	$(COVER_VERIFIERS) -coverprofile $(REJECTIONS)/packages.out $(VERIFIERS) $(VERIFIER_TESTS)
 	@status=0; \
 	  $(GO) run ./internal/test/rejections $(REJECTIONS)/*.out || status=1; \

@@ -32,12 +32,23 @@ function findRejectingNames(sources) {
   return new Set([...CHECKS, ...classes, ...factories]);
 }
 
+/** Reports whether a call is that of a local variable, which only shares the name of a check. */
+function isCallOfLocal(call) {
+  const isCallee = ({ name }) => name.getText() === call.expression.getText();
+  const declaresCallee = (statement) =>
+    ts.isVariableStatement(statement) && statement.declarationList.declarations.some(isCallee);
+  return !!ts.findAncestor(
+    call,
+    (node) => ts.isBlock(node) && node.statements.some(declaresCallee),
+  );
+}
+
 /** Returns the calls of the given names in a file, in their order. */
 function findCalls(source, names) {
   const lineAt = (position) => source.getLineAndCharacterOfPosition(position).line + 1;
   return [...descendants(source)]
     .filter((node) => ts.isCallExpression(node) || ts.isNewExpression(node))
-    .filter((node) => names.has(node.expression.getText()))
+    .filter((node) => names.has(node.expression.getText()) && !isCallOfLocal(node))
     .map((node) => ({
       callee: node.expression.getText(),
       line: lineAt(node.getStart()),
