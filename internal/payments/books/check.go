@@ -183,6 +183,7 @@ func (k *checker) run(ctx context.Context, to time.Time) error {
 // value is never a balance, because no add can read or write one.
 func (k *checker) convert(e *client.Entry) *journal.Entry {
 	if e.Op == client.OpPut && !e.HasValue && e.Size > 0 && e.SubjectID == "" && k.IsAccountKey(e.Key) {
+		// Unreachable: the client's Entry.matchFields rejects a listed entry that lacks such a value.
 		k.reportUnreadable(e.Key, sourceOf(e), "its value cannot be read")
 	}
 	return toJournalEntry(e)

@@ -83,11 +83,16 @@ func (c *caller) payIDs(first, end int) {
 	}
 }
 
-// checkBooks checks a period through a transport, and returns each finding as its kind and its key.
+// checkBooks checks the keys of payIDs in a period, through a transport.
 func (c *caller) checkBooks(p books.Period, via http.RoundTripper) (result *books.TrialBalance, findings []string, err error) {
 	o := books.Options{Period: p, Accounts: []string{"t/acct/"}, Records: []string{"t/paid/"}}
+	return collectFindings(c.t, c.connect(c.verifiers(), via), o)
+}
+
+// collectFindings calls Check, and returns each finding as its kind and its key.
+func collectFindings(t *testing.T, c *client.Client, o books.Options) (result *books.TrialBalance, findings []string, err error) {
 	o.Report = func(f books.Finding) { findings = append(findings, strings.TrimSpace(fmt.Sprint(f.Kind, " ", f.Key))) }
-	result, err = books.Check(c.t.Context(), c.connect(c.verifiers(), via), o)
+	result, err = books.Check(t.Context(), c, o)
 	return result, findings, err
 }
 
