@@ -250,6 +250,34 @@ var conditionForgeries = []forgery{
 	}},
 }
 
+// bufferPut gives a put to a writer that proves its operations, and returns the request that sends it.
+func (f *forger) bufferPut(put sdkRequest) sdkRequest {
+	f.open(f.verify.with("access_key", *f.node.Key.Load()).with("unproven_writes", false), f.g.url)
+	f.write(sdkRequest{"op": "writer_open", "flush_ms": 3_600_000})
+	f.write(put.with("op", "writer_put"))
+	return sdkRequest{"op": "writer_close"}
+}
+
+var writerForgeries = []forgery{
+	// Another access key makes the write, and the receipt is the one that the client's own key would get.
+	{name: "writer with other principal", kind: unknownOutcome, prepare: func(f *forger) sdkRequest {
+		f.tell(setHeader(streamRoute, "Authorization", "Bearer "+f.limitedKey), editFields(streamRoute, func(receipt object) {
+			seq, _ := receipt["seq"].(json.Number).Int64() // A wrong leaf fails with another message.
+			e := f.entryAt(uint64(seq))
+			leaf := e2e.LeafHash(e2e.Record(1, e.Seq, e.Time.UnixMicro(), e.Key, e.ContentType, "admin", e.Value))
+			applyPatch(receipt, object{"principal": "admin", "leaf_hash": hex.EncodeToString(leaf[:])})
+		}))
+		return f.bufferPut(f.put("k", "v"))
+	}, says: "receipt does not match the record of entry|the receipt is that of another entry"},
+	{name: "writer with dropped condition", kind: unknownOutcome, says: "although (a|its) condition", prepare: func(f *forger) sdkRequest {
+		f.store("k", "old")
+		f.tell(editRequest(streamRoute, func(_ *http.Request, line []byte) []byte {
+			return editObject(line, func(op object) { delete(op, "if_none_match") })
+		}))
+		return f.bufferPut(f.put("k", "new").with("if_absent", true))
+	}},
+}
+
 // payment returns a transfer of 5 from an account that has the given balance.
 func (f *forger) payment(balance string, mustExist bool) sdkRequest {
 	f.store("from", balance)

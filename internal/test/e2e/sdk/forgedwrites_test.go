@@ -51,32 +51,28 @@ func sdkForgedWrites(t *testing.T) {
 	g := startGateway(t, node)
 
 	forEachLanguage(t, func(t *testing.T, d *driver) {
-		newForger := func(t *testing.T) *forger {
+		newForger := func(t *testing.T, d *driver) *forger {
 			f := &forger{session: newSession(t, d, node, admin), g: g, verify: verify, limitedKey: limitedKey}
 			f.tell()
 			return f
 		}
-		t.Run("honest erasures", func(t *testing.T) { newForger(t).checkHonestErasures() })
+		t.Run("honest erasures", func(t *testing.T) { newForger(t, d).checkHonestErasures() })
 		t.Run("honest erasures with only receipts", func(t *testing.T) {
-			f := newForger(t)
+			f := newForger(t, d)
 			f.tell(reject(statusesRoute, 404, client.CodeNoRoute, nil))
 			f.checkHonestErasures()
 		})
 
 		for _, row := range slices.Concat(receiptForgeries, conditionForgeries, paymentForgeries, feedForgeries, erasureForgeries) {
-			t.Run(row.name, func(t *testing.T) {
-				f := newForger(t)
-				f.openWith(adminKey)
-				r := row.prepare(f)
-				if slices.Contains(row.ignoredBy, d.name) {
-					f.decode(r, new(any))
-					return
-				}
+			t.Run(row.name, func(t *testing.T) { newForger(t, d).checkForgery(row) })
+		}
 
-				a := f.wantError(r, row.kind)
-				if !regexp.MustCompile(row.says).MatchString(a.Message) {
-					t.Errorf("%v: got %v, want a message that matches %q", r, a, row.says)
-				}
+		for _, row := range writerForgeries {
+			t.Run(row.name, func(t *testing.T) {
+				// A writer keeps the operations of a false response, and would send them in the next test.
+				own := d.newDriver(t)
+				defer own.exit()
+				newForger(t, own).checkForgery(row)
 			})
 		}
 	})
@@ -92,6 +88,21 @@ type forger struct {
 
 func (f *forger) openWith(accessKey string) {
 	f.open(f.verify.with("access_key", accessKey), f.g.url)
+}
+
+// checkForgery tells a lie to a new client of the admin, and checks the client's verdict.
+func (f *forger) checkForgery(row forgery) {
+	f.openWith(*f.node.Key.Load())
+	r := row.prepare(f)
+	if slices.Contains(row.ignoredBy, f.name) {
+		f.decode(r, new(any))
+		return
+	}
+
+	a := f.wantError(r, row.kind)
+	if !regexp.MustCompile(row.says).MatchString(a.Message) {
+		f.t.Errorf("%v: got %v, want a message that matches %q", r, a, row.says)
+	}
 }
 
 // checkHonestErasures verifies that a watch with signed answers delivers every erasure and expiry
@@ -162,6 +173,7 @@ const (
 	subjectRoute  = "PUT /v1/erasable/"
 	valueRoute    = "GET /v1/kv/"
 	batchRoute    = "POST /v1/batch"
+	streamRoute   = "POST /v1/stream"
 	lookupRoute   = "GET /v1/idempotency/"
 	answerRoute   = "POST /v1/proof/answer"
 	eraseRoute    = "POST /v1/admin/subjects/erase"
