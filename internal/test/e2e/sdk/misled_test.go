@@ -243,7 +243,8 @@ func (l *misledLedger) falseTiles() []misleading {
 			verification("ledger: |not in the ledger|do not lead to")},
 		{"longer bundle", l.unlimited, entries, editing(firstBundle, appendByte),
 			"not a bundle of|" + verification("bundle is malformed|bundle has the wrong length")},
-		{"longer tile", l.unlimited, byTime, editing("/tile/1/", appendByte),
+		// The level that a client needs depends on the ledger's size, which other rows increase.
+		{"longer tile", l.unlimited, byTime, all(editing("/tile/0/", appendByte), editing("/tile/1/", appendByte)),
 			verification(`want \d+ hashes|tile is malformed|tile has the wrong length`)},
 	}
 }
