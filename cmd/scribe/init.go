@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -70,8 +71,8 @@ func (f *initFlags) printSteps(stores setup.Stores, nodes []setup.Address, steps
 
 const credentialChainNote = `
 
-No credentials for S3 were stored. Each machine needs an IAM role, or AWS_ACCESS_KEY_ID
-and AWS_SECRET_ACCESS_KEY in the node's environment.`
+The settings lack credentials for at least one bucket. Each machine needs an IAM role, or
+AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY in the node's environment.`
 
 func listURLs(nodes []setup.Address) []string {
 	urls := make([]string, len(nodes))
@@ -89,7 +90,8 @@ func formatPackageSteps(folder string) string {
 
 // suggestNoStoreCheck adds the way around a store that only the nodes can use.
 func suggestNoStoreCheck(err error) error {
-	if _, isStoreError := errors.AsType[*setup.StoreError](err); isStoreError {
+	_, isStoreError := errors.AsType[*setup.StoreError](err)
+	if isStoreError && !errors.Is(err, context.Canceled) {
 		return fmt.Errorf("%w; if only the nodes can reach it, add --no-store-check", err)
 	}
 	return err

@@ -35,13 +35,6 @@ func (f *laterNodeFlags) begin(addressText string) (setup.Address, *setup.Secret
 	return address, secrets, err
 }
 
-// describeStart returns the two ways to start the new folder.
-func (f *laterNodeFlags) describeStart() string {
-	return fmt.Sprintf(`  scribe-node --config %s
-Or copy the folder to its machine, and start the package's service:
-%s`, f.path(setup.SettingsFile), formatPackageSteps(filepath.Base(f.dir)))
-}
-
 // initMemberCmd implements scribe init member.
 type initMemberCmd struct {
 	laterNodeFlags
@@ -85,10 +78,13 @@ func (ic *initMemberCmd) run(_ *cobra.Command, args []string) error {
 	}
 
 	steps := fmt.Sprintf(`Start the node:
+  scribe-node --config %s
+Or copy the folder to its machine, and start the package's service:
 %s
 
 Once scribe status lists it, delete its %s, and add %s
-to your clients' endpoints and to Prometheus's targets.`, ic.describeStart(), setup.AdminKeyFile, address.URL())
+to your clients' endpoints and to Prometheus's targets.`,
+		ic.path(setup.SettingsFile), formatPackageSteps(filepath.Base(ic.dir)), setup.AdminKeyFile, address.URL())
 	return ic.printSteps(secrets.Stores(), []setup.Address{address}, steps)
 }
 
@@ -104,10 +100,13 @@ func newInitRehearsalCommand(flags initFlags) *cobra.Command {
 		Use:   "rehearsal ADDRESS",
 		Short: "Prepare a node that restores a backup beside production",
 		Long: `Rehearsal writes the folder of a single node that restores a backup at its first
-start. The node gets the master key, but no signing key, so it signs under a new
-origin. Its cluster name and its stores are production's, followed by a dash and
-NAME. It only reads the backup, and changes nothing in production. It does not get
-production's credentials for S3, but yours, by the rules of scribe init.
+start, and keeps its data in that folder. The node gets the master key, but no
+signing key, so it signs under a new origin. It has a CA of its own, so that
+production's clients reject it. Its cluster name and its stores are production's,
+followed by a dash and NAME.
+
+The node only reads the backup. It does not get production's credentials for S3,
+but yours, by the rules of scribe init.
 
 Delete the folder and both stores afterwards, because production's erasures do
 not reach them.`,
@@ -146,14 +145,15 @@ func (ic *initRehearsalCmd) run(cmd *cobra.Command, args []string) error {
 	}
 
 	steps := fmt.Sprintf(`Start the node, which restores the backup:
-%s
+  scribe-node --config %s
 
 Once it is ready, repeat production's erasures there, and read values that have a subject:
   scribe subject list --json > erasures.ndjson
-  scribe erase --replay erasures.ndjson --yes --endpoint %s
+  scribe erase --replay erasures.ndjson --yes --endpoint %s --ca-file %s
 
-Afterwards, stop the node, and delete its files and both of its stores:
+Afterwards, stop the node, and delete its folder and both of its stores:
   %s
-  %s`, ic.describeStart(), humanize.ShellWord(address.URL()), stores.Archive.Place(), stores.Keys.Place())
+  %s`, ic.path(setup.SettingsFile), humanize.ShellWord(address.URL()), ic.path(setup.CAFile),
+		stores.Archive.Place(), stores.Keys.Place())
 	return ic.printSteps(stores, []setup.Address{address}, steps)
 }

@@ -35,8 +35,9 @@ func ParseAddress(text string, raftPort uint16) (Address, error) {
 		host, portText = strings.Trim(bare, "[]"), defaultHTTPPort
 	}
 
+	host, isHost := normalizeHost(host)
 	port, err := strconv.ParseUint(portText, 10, 16)
-	if err != nil || port == 0 || !isHost(host) {
+	if err != nil || port == 0 || !isHost {
 		return Address{}, fmt.Errorf("invalid address %q: expected HOST or HOST:PORT, such as 10.0.0.1 or ledger1.example.com:8001", text)
 	}
 	if raftPort == 0 && port+raftPortOffset > math.MaxUint16 {
@@ -45,12 +46,14 @@ func ParseAddress(text string, raftPort uint16) (Address, error) {
 	return Address{Host: host, HTTPPort: uint16(port), RaftPort: cmp.Or(raftPort, uint16(port+raftPortOffset))}, nil
 }
 
-// isHost reports whether text is the name or the IP address of one machine.
-func isHost(text string) bool {
+// normalizeHost returns the one spelling of a host, and reports whether text names one machine.
+func normalizeHost(text string) (string, bool) {
 	if ip := net.ParseIP(text); ip != nil {
-		return !ip.IsUnspecified()
+		return ip.String(), !ip.IsUnspecified()
 	}
-	return certs.IsHostName(text)
+
+	isMistypedIP := strings.Trim(text, "0123456789.") == ""
+	return text, certs.IsHostName(text) && !isMistypedIP
 }
 
 // HTTP returns the host and port of the HTTP API.

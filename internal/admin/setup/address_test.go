@@ -13,7 +13,7 @@ func TestParseAddress(t *testing.T) {
 		"Ledger1.Example.com":      {"ledger1.example.com", 8001, 9001},
 		"https://example.com:443/": {"example.com", 443, 1443},
 		"fd00::1":                  {"fd00::1", 8001, 9001},
-		"[fd00::1]":                {"fd00::1", 8001, 9001},
+		"[fd00:0::1]":              {"fd00::1", 8001, 9001},
 		"[fd00::1]:64535":          {"fd00::1", 64535, 65535},
 	} {
 		if got, err := ParseAddress(text, 0); err != nil || got != want {
@@ -22,7 +22,7 @@ func TestParseAddress(t *testing.T) {
 	}
 
 	for _, text := range []string{"", ":8001", "a:0", "a:http", "a:65536", "a:64536", "http://a:8001", "http://a", "1=10.0.0.1:9001",
-		"10.0.0.1 10.0.0.2", "10.0.0.1;10.0.0.2", "0.0.0.0", "*.example.com"} {
+		"10.0.0.1 10.0.0.2", "10.0.0.1;10.0.0.2", "0.0.0.0", "10.0.0.256", "*.example.com"} {
 		if got, err := ParseAddress(text, 0); err == nil {
 			t.Errorf("%q: got %v, want an error", text, got)
 		}

@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"strings"
 	"text/template"
-	"time"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/deploy/prometheus"
@@ -125,12 +124,7 @@ func (c Cluster) writeSecrets(dir string, secrets folder, verifierKey []byte) (*
 	if err := secrets.files.write(dir, privateModes); err != nil {
 		return nil, err
 	}
-
-	now := time.Now()
-	if _, err := certs.NewAuthority(dir, "Scribe Ledger CA of "+c.Name, certs.AuthorityDays*day, now, false); err != nil {
-		return nil, err
-	}
-	return certs.OpenAuthority(dir, now)
+	return createAuthority(dir, c.Name)
 }
 
 // writePublic creates the folder for clients and Prometheus.

@@ -9,5 +9,6 @@
 //
 //   - No existing file is changed, and a result appears complete or not at all.
 //   - The node's own loader has accepted each node's settings before anything is written.
-//   - The CA's private key is only in the secrets folder, and the public folder has no secret.
+//   - A cluster's CA has its private key only in the secrets folder, and the public folder has no
+//     secret.
 package setup

@@ -37,8 +37,8 @@ func newFolder(cluster string, stores Stores, masterKey []byte) folder {
 // moveCredentials puts a store's credentials into files of the folder, and returns the settings that
 // name those files. The settings file thus has no secret, and can be shown and versioned.
 func (f folder) moveCredentials(s config.S3, store string) config.S3 {
-	if s.AccessKeyID == "" {
-		return s
+	if s.AccessKeyID == "" || s.SecretAccessKey == "" {
+		return s // node.check reports half of a pair.
 	}
 
 	s.AccessKeyIDFile, s.SecretAccessKeyFile = store+"-s3.id", store+"-s3.key"
@@ -107,6 +107,15 @@ func (n *node) write(dir string, ca *certs.Authority) error {
 	member := certs.Member{Ledger: n.settings.Cluster.Name, ID: n.settings.Node.ID}
 	_, err := ca.WritingTo(dir).Issue(certs.Node, n.name, []string{n.host, member.String()}, certs.NodeDays*day, time.Now(), false)
 	return err
+}
+
+// createAuthority creates the CA of a cluster in dir.
+func createAuthority(dir, cluster string) (*certs.Authority, error) {
+	now := time.Now()
+	if _, err := certs.NewAuthority(dir, "Scribe Ledger CA of "+cluster, certs.AuthorityDays*day, now, false); err != nil {
+		return nil, err
+	}
+	return certs.OpenAuthority(dir, now)
 }
 
 const day = 24 * time.Hour

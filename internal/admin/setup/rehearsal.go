@@ -2,6 +2,7 @@ package setup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/scribe-ledger/scribe/internal/base/userfile"
@@ -47,6 +48,8 @@ func (s *Secrets) WriteRehearsal(ctx context.Context, dir string, r Rehearsal) (
 
 	n := newFolder(cluster, stores, s.masterKey).newNode(NodeDir(1), 1, r.Address)
 	n.settings.Archive.RestoreFrom = backup.Place()
+	// With the default, a rehearsal that is installed as /etc/scribe would open production's data.
+	n.settings.Node.DataDir = "scribe-data"
 
 	if err := n.check(); err != nil {
 		return Stores{}, err
@@ -55,14 +58,32 @@ func (s *Secrets) WriteRehearsal(ctx context.Context, dir string, r Rehearsal) (
 		return Stores{}, err
 	}
 	if !r.SkipsStoreCheck {
-		if err := checkBackup(ctx, backup); err != nil {
-			return Stores{}, err
-		}
-		if err := stores.check(ctx); err != nil {
+		if err := checkRehearsalStores(ctx, backup, stores); err != nil {
 			return Stores{}, err
 		}
 	}
-	return stores, userfile.CreateTree(dir, func(draft string) error { return n.write(draft, s.ca) })
+
+	return stores, userfile.CreateTree(dir, func(draft string) error {
+		// The restored ledger accepts production's access keys. Only a CA that production's clients
+		// do not trust keeps them from writing to the rehearsal by mistake.
+		ca, err := createAuthority(draft, cluster)
+		if err != nil {
+			return err
+		}
+		return n.write(draft, ca)
+	})
+}
+
+func checkRehearsalStores(ctx context.Context, backup config.Tier, stores Stores) error {
+	if err := checkBackup(ctx, backup); err != nil {
+		return err
+	}
+
+	err := stores.check(ctx)
+	if errors.Is(err, errNotEmpty) {
+		return fmt.Errorf("%w with --name, or delete the stores of the earlier rehearsal", err)
+	}
+	return err
 }
 
 // replaceCredentials returns s with the credentials of other.

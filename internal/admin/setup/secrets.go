@@ -17,7 +17,6 @@ import (
 type Secrets struct {
 	dir       string
 	settings  config.Config
-	ca        *certs.Authority
 	masterKey []byte
 }
 
@@ -32,15 +31,11 @@ func OpenSecrets(dir string) (*Secrets, error) {
 		return nil, err
 	}
 
-	ca, err := certs.OpenAuthority(dir, time.Now())
-	if err != nil {
-		return nil, err
-	}
 	masterKey, err := config.ReadFile(filepath.Join(dir, masterKeyFile))
 	if err != nil {
 		return nil, err
 	}
-	return &Secrets{dir: dir, settings: settings, ca: ca, masterKey: masterKey}, nil
+	return &Secrets{dir: dir, settings: settings, masterKey: masterKey}, nil
 }
 
 // Stores returns the cluster's own stores.
@@ -51,6 +46,10 @@ func (s *Secrets) Stores() Stores { return StoresOf(s.settings) }
 func (s *Secrets) WriteMember(dir string, id uint64, address Address) error {
 	if s.settings.Cluster.Join == "" {
 		return fmt.Errorf("%s lacks cluster.join; set it to the HTTP addresses of the members", filepath.Join(s.dir, SettingsFile))
+	}
+	ca, err := certs.OpenAuthority(s.dir, time.Now())
+	if err != nil {
+		return err
 	}
 	joinKey, err := config.ReadFile(filepath.Join(s.dir, AdminKeyFile))
 	if err != nil {
@@ -68,5 +67,5 @@ func (s *Secrets) WriteMember(dir string, id uint64, address Address) error {
 	if err := checkAbsent(dir); err != nil {
 		return err
 	}
-	return userfile.CreateTree(dir, func(draft string) error { return n.write(draft, s.ca) })
+	return userfile.CreateTree(dir, func(draft string) error { return n.write(draft, ca) })
 }

@@ -128,16 +128,17 @@ func TestRefusedClusterLeavesNothing(t *testing.T) {
 	testkit.NoError(t, os.WriteFile(parent+"/empty/nowhere", nil, 0o600))
 
 	for message, change := range map[string]func(c *Cluster, dir *string){
-		"empty already exists":        func(_ *Cluster, dir *string) { *dir = parent + "/empty" },
-		"link already exists":         func(_ *Cluster, dir *string) { *dir = parent + "/empty/link" },
-		"no such file or directory":   func(_ *Cluster, dir *string) { *dir = parent + "/missing/payments" },
-		`invalid name "Payments"`:     func(c *Cluster, _ *string) { c.Name = "Payments" },
-		"but 0 are listed":            func(c *Cluster, _ *string) { c.Nodes = nil },
-		"but 42 are listed":           func(c *Cluster, _ *string) { c.Nodes = slices.Repeat(c.Nodes, 14) },
-		"10.0.0.1:9001 would be used": func(c *Cluster, _ *string) { c.Nodes[1] = Address{"10.0.0.1", 9001, 10001} },
-		"key store overlaps":          func(c *Cluster, _ *string) { c.Stores.Keys.S3.Bucket = "acme-archive" },
-		`invalid host "last!"`:        func(c *Cluster, _ *string) { c.Nodes[2].Host = "last!" }, // fails after most files are written
-		"its setting tier.s3.prefix":  func(c *Cluster, _ *string) { c.Stores.Archive.S3.Prefix = "a%" },
+		"empty already exists":           func(_ *Cluster, dir *string) { *dir = parent + "/empty" },
+		"link already exists":            func(_ *Cluster, dir *string) { *dir = parent + "/empty/link" },
+		"no such file or directory":      func(_ *Cluster, dir *string) { *dir = parent + "/missing/payments" },
+		`invalid name "Payments"`:        func(c *Cluster, _ *string) { c.Name = "Payments" },
+		"but 0 are listed":               func(c *Cluster, _ *string) { c.Nodes = nil },
+		"but 42 are listed":              func(c *Cluster, _ *string) { c.Nodes = slices.Repeat(c.Nodes, 14) },
+		"10.0.0.1:9001 would be used":    func(c *Cluster, _ *string) { c.Nodes[1] = Address{"10.0.0.1", 9001, 10001} },
+		"requires tier.s3.secret_access": func(c *Cluster, _ *string) { c.Stores.Archive.S3.AccessKeyID = "alone" },
+		"key store overlaps":             func(c *Cluster, _ *string) { c.Stores.Keys.S3.Bucket = "acme-archive" },
+		`invalid host "last!"`:           func(c *Cluster, _ *string) { c.Nodes[2].Host = "last!" }, // fails after most files are written
+		"its setting tier.s3.prefix":     func(c *Cluster, _ *string) { c.Stores.Archive.S3.Prefix = "a%" },
 	} {
 		c := newCluster(t, "s3://acme-archive/payments", "s3://acme-keys/payments")
 		dir := parent + "/payments"
@@ -156,6 +157,10 @@ func TestFolderStores(t *testing.T) {
 	c.SkipsStoreCheck = false
 	testkit.NoError(t, c.Write(t.Context(), parent+"/first"))
 	wantFiles(t, shared, "")
+
+	unmounted := c
+	unmounted.Stores.Keys.Dir = parent + "/share/keys"
+	wantRefusal(t, parent, "cannot use the key store", func() error { return unmounted.Write(t.Context(), parent+"/second") })
 
 	testkit.NoError(t, os.WriteFile(shared+"/owner", []byte("of another ledger"), 0o600))
 	wantRefusal(t, parent, "is not empty", func() error { return c.Write(t.Context(), parent+"/second") })
@@ -189,7 +194,8 @@ func TestMember(t *testing.T) {
 }
 
 func TestRehearsal(t *testing.T) {
-	secrets, err := OpenSecrets(writeProduction(t) + "/secrets")
+	production := writeProduction(t)
+	secrets, err := OpenSecrets(production + "/secrets")
 	testkit.NoError(t, err)
 	parent := t.TempDir()
 	usual := Rehearsal{Name: "drill", Address: Address{"10.1.0.1", 8001, 9001}, Backup: "s3://acme-backup/payments", SkipsStoreCheck: true}
@@ -210,7 +216,19 @@ func TestRehearsal(t *testing.T) {
 	}
 
 	testkit.NoError(t, write(usual))
-	wantFiles(t, parent+"/drill", "ca.pem master.key node1-key.pem node1.pem scribe.toml")
+	wantFiles(t, parent+"/drill", "ca-key.pem ca.pem master.key node1-key.pem node1.pem scribe.toml")
+	drill := readTree(t, parent+"/drill")
+	if drill[CAFile] == readTree(t, production+"/public")[CAFile] {
+		t.Error("production's clients trust the rehearsal")
+	}
+
+	installed, err := config.Load([]string{"--config", "/etc/scribe/scribe.toml"}, nil, func(path string) ([]byte, error) {
+		return []byte(drill[filepath.Base(path)]), nil
+	})
+	if err != nil || installed.Node.DataDir != "/etc/scribe/scribe-data" {
+		t.Errorf("in place of production's settings, the rehearsal uses %q (%v)", installed.Node.DataDir, err)
+	}
+
 	c := loadSettings(t, parent+"/drill")
 	if c.Cluster.Name != "payments-drill" || c.Tier.Place() != "s3://acme-archive/payments-drill" || c.Tier.S3.ObjectLock ||
 		c.KeyStore().Place() != "s3://acme-keys/payments-drill" || c.Archive.RestoreFrom != usual.Backup || c.Cluster.Join != "" {

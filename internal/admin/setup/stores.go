@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 
@@ -69,6 +70,10 @@ func (e *StoreError) Error() string {
 	return fmt.Sprintf("cannot use the %s: %s", e.Use, objstore.Describe(e.Err))
 }
 
+func (e *StoreError) Unwrap() error { return e.Err }
+
+var errNotEmpty = errors.New("is not empty, and may belong to another ledger; choose an unused prefix")
+
 // check returns an error unless both stores are empty, and have what a node needs.
 func (s Stores) check(ctx context.Context) error {
 	err := checkNewStore(ctx, "archive", s.Archive, func(store objstore.Store) error {
@@ -82,10 +87,10 @@ func (s Stores) check(ctx context.Context) error {
 
 // checkNewStore checks that a store is empty. It then calls probe, which may write to the store.
 func checkNewStore(ctx context.Context, use string, t config.Tier, probe func(objstore.Store) error) error {
-	// A folder need not exist yet, because the nodes create it.
 	store, err := objopen.Store(t, objopen.Options{Existing: true})
 	if errors.Is(err, objstore.ErrNoBucket) {
-		return nil
+		// The nodes create a folder. If its parent is missing too, the share is probably not mounted.
+		return checkWritable(use, filepath.Dir(filepath.Clean(t.Dir)))
 	}
 	if err != nil {
 		return &StoreError{use, err}
@@ -99,18 +104,27 @@ func checkNewStore(ctx context.Context, use string, t config.Tier, probe func(ob
 	for _, object := range page.Objects {
 		// A bucket's default retention keeps the objects of an earlier check.
 		if !strings.HasPrefix(object.Key, objstore.ScratchPrefix) {
-			return fmt.Errorf("the %s %s is not empty, and may belong to another ledger; choose an unused prefix", use, t.Place())
+			return fmt.Errorf("the %s %s %w", use, t.Place(), errNotEmpty)
 		}
 	}
 
 	if t.Backend == "dir" {
 		// A probe would create folders that belong to this user, in which the nodes could not write.
-		return nil
+		return checkWritable(use, t.Dir)
 	}
 	if err := probe(store); err != nil {
 		return &StoreError{use, err}
 	}
 	return nil
+}
+
+// checkWritable returns an error unless a file can be created in dir.
+func checkWritable(use, dir string) error {
+	file, err := os.CreateTemp(dir, ".scribe-init-")
+	if err != nil {
+		return &StoreError{use, err}
+	}
+	return errors.Join(file.Close(), os.Remove(file.Name()))
 }
 
 // checkArchive runs the test that a node runs before its first upload.

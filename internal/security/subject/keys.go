@@ -181,7 +181,8 @@ func (s semaphore) acquire(ctx context.Context) error {
 func (s semaphore) release() { <-s }
 
 var (
-	errNoKeyring  = errors.New("it is empty, but this ledger has subjects; check the erasure settings, or run scribe subject restore; " + lossRemedy)
+	errNoKeyring = errors.New("it is empty, but this ledger has subjects; check the erasure settings and, after a restore, that the master key " +
+		"is the backup's, or run scribe subject restore; " + lossRemedy)
 	errOtherStore = errors.New("it is not the one that this ledger uses; check the erasure settings")
 	errReplaced   = errors.New("it was started again after a loss that this ledger does not record; if the old store is gone, run scribe subject record-loss")
 )

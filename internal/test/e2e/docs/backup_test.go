@@ -69,10 +69,10 @@ func (d *backupDrill) launch(machine, line, host string) *e2e.Process {
 	return e2e.Launch(d.t, e2e.Options{Cwd: filepath.Join(d.work, machine), Args: strings.Fields(d.here.Replace(line))[1:], Env: d.env})
 }
 
-func (d *backupDrill) awaitReady(addrs ...string) {
+func (d *backupDrill) awaitReady(ca string, addrs ...string) {
 	for _, addr := range addrs {
 		e2e.Eventually(d.t, func() string {
-			if out, err := d.command("", "curl -fsS --cacert secrets/ca.pem https://"+addr+":8001/readyz").CombinedOutput(); err != nil {
+			if out, err := d.command("", "curl -fsS --cacert "+ca+" https://"+addr+":8001/readyz").CombinedOutput(); err != nil {
 				return string(out)
 			}
 			return ""
@@ -90,7 +90,7 @@ func TestBackupPage(t *testing.T) {
 	for i, host := range members {
 		d.launch("", fmt.Sprintf("scribe-node --config payments/node%d/scribe.toml", i+1), host)
 	}
-	d.awaitReady(members...)
+	d.awaitReady("secrets/ca.pem", members...)
 	d.shell("", e2e.Commands(t, backupPage, "backup-setup")...)
 	d.shell("", "scribe index add city --prefix orders/ --field city", "{ echo id,city; seq -f %g,Oslo 20; } > rows.csv",
 		"scribe import rows.csv --key 'orders/{id}'", "scribe import rows.csv --key 'people/{id}' --subject 'person-{id}'",
@@ -102,7 +102,7 @@ func TestBackupPage(t *testing.T) {
 	lines := e2e.Commands(t, backupPage, "backup-rehearse")
 	d.shell("rehearsal", lines[:2]...)
 	rehearsal := d.launch("rehearsal", lines[2], "10.1.0.1")
-	d.awaitReady("10.1.0.1")
+	d.awaitReady("rehearsal/rehearsal/ca.pem", "10.1.0.1")
 	d.shell("rehearsal", append(lines[3:], "scribe get people/1", "test $(scribe index query city --eq Oslo --verifier-key restored.pub | grep -c orders/) = 20",
 		"scribe erase person-1 --yes")...)
 	if out, err := d.command("rehearsal", nightly...).CombinedOutput(); err == nil || !strings.Contains(string(out), "--take-over") {

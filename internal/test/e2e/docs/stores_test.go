@@ -35,6 +35,7 @@ scribe fsck --bucket $ARCHIVE
 scribe tier copy $ARCHIVE s3://scribe/copy
 scribe init rehearsal ${HOST[4]} --name second --backup $BACKUP --secrets payments/secrets
 scribe-node --config second/scribe.toml > second.log 2>&1 &
+cat second/ca.pem >> ca.pem; export SCRIBE_CA_FILE=$PWD/ca.pem
 ready ${HOST[4]}
 scribe disaster done erasures --endpoint https://${HOST[4]}:8001
 scribe tier evict
