@@ -13,6 +13,7 @@ import { brotliCompressSync, gzipSync } from "node:zlib";
 import { Client, OutcomeUnknownError, ProtocolError, UnavailableError } from "scribe-ledger";
 import { tlsFetch } from "scribe-ledger/node";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
+import { createAgent, sendWith } from "../dist/http/nodehttp.js";
 import { Transport } from "../dist/http/transport.js";
 import { BASE_ENV, Ledger, PACKAGE, collect, run, serve } from "./harness.js";
 
@@ -242,6 +243,22 @@ describe("the evidence of sending", () => {
   });
 });
 
+test("a connection is closed if its response precedes the end of the request", async () => {
+  const server = createServer((socket) => {
+    socket.once("data", () => socket.write("HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n"));
+    socket.on("error", () => undefined);
+  });
+  const closed = new Promise((resolve) =>
+    server.on("connection", (socket) => socket.on("close", resolve)),
+  );
+  const body = new ReadableStream({ start: (stream) => stream.enqueue(new Uint8Array(1)) });
+  const url = `http://${await listen(server)}`;
+
+  const reply = await sendWith(createAgent("http"), url, { method: "PUT", body });
+  await reply.readAll(0);
+  await closed;
+});
+
 describe("over TLS", () => {
   const ledger = new Ledger();
   const pathOf = (name: string) => join(ledger.dir, `certs/${name}.pem`);
@@ -275,6 +292,21 @@ describe("over TLS", () => {
     const { seq } = await client.putStream("large", new Blob([large]).stream());
     expect(await new Response((await client.getStream("large"))?.value).text()).toBe(large);
     expect(await collect(client.watch({ from: seq, limit: 1 }))).toMatchObject([{ key: "large" }]);
+  });
+
+  test("a connection is reused if its response arrives while the program is busy", async () => {
+    // The pause lets the response overtake the TLS socket's report that the request is written.
+    const { stdout } = await runProgram(`import { subscribe } from "node:diagnostics_channel";
+      import { Client } from "scribe-ledger";
+      import { tlsFetch } from "scribe-ledger/node";
+      const sockets = new Set();
+      const pause = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100);
+      subscribe("http.client.request.start", () => queueMicrotask(pause));
+      subscribe("http.client.response.finish", ({ request }) => sockets.add(request.socket));
+      const client = new Client("${ledger.url}", { ${withTlsFetch()} });
+      for (let i = 0; i < 5; i++) await client.put("k", "v");
+      console.log(String(sockets.size));`);
+    expect(stdout).toBe("1\n");
   });
 
   test("tlsFetch uses the proxy of Node.js, and warns about that of undici", async () => {

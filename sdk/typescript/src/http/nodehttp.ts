@@ -76,8 +76,7 @@ export async function sendWith(agent: Agent, url: string, init: RequestInit): Pr
 
     outgoing.on("response", (message) => {
       incoming = message;
-      // A server that has responded early may never read the rest of the request.
-      message.on("end", () => outgoing.writableFinished || outgoing.destroy());
+      message.on("end", () => void destroyIfUnfinished(agent, outgoing));
       resolve(new NodeReply(url, message));
     });
     outgoing.on("error", (cause) => {
@@ -107,6 +106,13 @@ async function dropClosedConnections({ pool, nextTurn }: Agent): Promise<void> {
 
   for (const sockets of Object.values(pool.freeSockets))
     for (const socket of sockets ?? []) if (socket.readableEnded) socket.destroy();
+}
+
+/** Ends a request that has its response. A server that has responded early may never read the rest. */
+async function destroyIfUnfinished({ nextTurn }: Agent, outgoing: ClientRequest): Promise<void> {
+  // A TLS socket reports a complete write only in the next turn, which the response can precede.
+  if (!outgoing.writableFinished) await nextTurn();
+  if (!outgoing.writableFinished) outgoing.destroy();
 }
 
 /** Calls `callback` once the request can reach the server, and limits the wait for that. */
