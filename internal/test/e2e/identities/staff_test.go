@@ -43,7 +43,7 @@ func TestStaffSignInToConsole(t *testing.T) {
 		"printf test-secret > client-secret", "scribe put greeting hello")
 	addAlice := s.block("staff-person")
 	addBob := strings.NewReplacer("alice", "bob", "--role writer", "--role admin").Replace(addAlice)
-	addDana := strings.NewReplacer("alice", "dana", "--role writer", "--role reader --prefix greeting").Replace(addAlice)
+	addDana := strings.NewReplacer("alice", "dana", "--role writer", "--role reader --prefix greeting --partial-prefix").Replace(addAlice)
 	s.run(addAlice, addBob, addDana, s.block("staff-secrets"))
 
 	scriptEnv := append(os.Environ(), "CONSOLE=https://"+console, "ISSUER=http://"+provider, "SITE_DIR="+s.dir)

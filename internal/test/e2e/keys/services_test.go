@@ -213,6 +213,7 @@ func TestAWSKMSOtherRegion(t *testing.T) {
 		"SCRIBE_CONFIG=scribe.toml "+filepath.Join(e2e.BinDir(), "scribe")+" restore ./backup ./data")
 	s = k.startNode("aws-settings")
 	awaitHealth(s, "cannot get the first master key")
+	s.CLI(0, "disaster", "done", "erasures")
 	e2e.Eventually(t, func() string {
 		if body := string(s.Get("/v1/kv/ann").Body); body != "Ann" {
 			return "the restored value: " + body
