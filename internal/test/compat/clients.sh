@@ -9,8 +9,16 @@ source internal/test/compat/sdks.sh
 enter_tree "$1"
 
 export COMPAT_PROGRAMS=$PWD/.bin TEST_SCRIBE_NODE=$PWD/.bin/scribe-node
-go build -o .bin/ ./cmd/scribe
+go build -o .bin/released/ ./cmd/scribe
 cp "$programs/scribe-node" .bin/
+
+# A restore writes a node's data directory, so it needs a program that knows the node's formats.
+cat >.bin/scribe <<END
+#!/bin/sh
+if [ "\$1" = restore ]; then exec "$programs/scribe" "\$@"; fi
+exec "$PWD/.bin/released/scribe" "\$@"
+END
+chmod +x .bin/scribe
 
 status=0
 go test -tags sdk -count 1 -parallel 4 ./internal/test/e2e/sdk || status=1
