@@ -174,11 +174,16 @@ type savedList struct {
 	retentions []client.SavedRetention
 	ledgerIDs  []string // that the lines name, without repetitions
 	isPartial  bool     // it is a tenant's, or has only holds
+	hasContent bool     // it has at least one line or page
 }
 
 // checkComplete returns an error if the list cannot be the newest one of the whole ledger, which was
 // restored at a given time. Releasing the values after such a list would serve people who were erased.
 func (l *savedList) checkComplete(ctx context.Context, c *client.Client, restored time.Time) error {
+	if !l.hasContent {
+		// A shell empties the file before it runs the command, so a failed scribe subject list leaves this.
+		return errors.New("the list is empty, so it may not have been saved")
+	}
 	if l.isPartial {
 		return errors.New("the list has only one tenant's subjects, or only legal holds")
 	}
@@ -297,6 +302,7 @@ func (l *savedList) readNext(d *json.Decoder) error {
 	if err := d.Decode(&page); err != nil {
 		return err
 	}
+	l.hasContent = true
 	if page.LedgerID != "" && !slices.Contains(l.ledgerIDs, page.LedgerID) {
 		l.ledgerIDs = append(l.ledgerIDs, page.LedgerID)
 	}

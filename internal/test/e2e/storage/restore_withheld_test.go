@@ -157,6 +157,7 @@ func TestReplayRejectsTheListOfAnotherLedger(t *testing.T) {
 	wantOutput(r, 1, "the list is that of another ledger", "erase", "--yes", "--replay", other.list)
 	wantOutput(r, 1, "the list is that of another ledger", "erase", "--yes", "--replay", empty)
 	wantOutput(r, 1, "knows none of its subjects", "erase", "--yes", "--replay", withoutLedger(other.list))
+	wantOutput(r, 1, "the list is empty", "erase", "--yes", "--replay", e2e.SaveText(t, empty+".truncated", ""))
 	r.Get("/v1/kv/p/ann").WantStatus(503)
 
 	wantOutput(r, 0, "1 subject replayed", "erase", "--yes", "--replay", withoutLedger(l.list))
