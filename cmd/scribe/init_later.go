@@ -100,10 +100,10 @@ func newInitRehearsalCommand(flags initFlags) *cobra.Command {
 		Use:   "rehearsal ADDRESS",
 		Short: "Prepare a node that restores a backup beside production",
 		Long: `Rehearsal writes the folder of a single node that restores a backup at its first
-start, and keeps its data in that folder. The node gets the master key, but no
-signing key, so it signs under a new origin. It has a CA of its own, so that
-production's clients reject it. Its cluster name and its stores are production's,
-followed by a dash and NAME.
+start. The node keeps its data in that folder, so start it there, and not as the
+package's service. It gets the master key, but no signing key, so it signs under
+a new origin. It has a CA of its own, so that production's clients reject it. Its
+cluster name and its stores are production's, followed by a dash and NAME.
 
 The node only reads the backup. It does not get production's credentials for S3,
 but yours, by the rules of scribe init.
@@ -115,7 +115,7 @@ not reach them.`,
 		Args: cobra.ExactArgs(1),
 		RunE: ic.run,
 	}
-	cmd.Flags().StringVar(&ic.rehearsal.Backup, "backup", "", "`URL` of the backup, or of an archive")
+	cmd.Flags().StringVar(&ic.rehearsal.Backup, "backup", "", "`URL` of the backup")
 	cmd.Flags().StringVar(&ic.rehearsal.Name, "name", "rehearsal", "`NAME` that distinguishes the rehearsal from production")
 	cmd.Flags().StringVar(&ic.rehearsal.Archive, "archive", "", "`URL` of another archive for the rehearsal")
 	cmd.Flags().StringVar(&ic.rehearsal.KeyStore, "key-store", "", "`URL` of another key store for the rehearsal")
@@ -147,13 +147,13 @@ func (ic *initRehearsalCmd) run(cmd *cobra.Command, args []string) error {
 	steps := fmt.Sprintf(`Start the node, which restores the backup:
   scribe-node --config %s
 
-Once it is ready, repeat production's erasures there, and read values that have a subject:
-  scribe subject list --json > erasures.ndjson
-  scribe erase --replay erasures.ndjson --yes --endpoint %s --ca-file %s
+Once it is ready, replay production's newest list of erasures, such as the one that the nightly
+job saves, and read values that have a subject:
+  scribe erase --replay erasures.ndjson --yes --endpoint %s --ca-file %s --access-key-file %s
 
 Afterwards, stop the node, and delete its folder and both of its stores:
   %s
   %s`, ic.path(setup.SettingsFile), humanize.ShellWord(address.URL()), ic.path(setup.CAFile),
-		stores.Archive.Place(), stores.Keys.Place())
+		humanize.ShellWord(filepath.Join(ic.secretsDir, setup.AdminKeyFile)), stores.Archive.Place(), stores.Keys.Place())
 	return ic.printSteps(stores, []setup.Address{address}, steps)
 }

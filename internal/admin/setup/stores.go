@@ -122,7 +122,8 @@ func checkNewStore(ctx context.Context, use string, t config.Tier, probe func(ob
 func checkWritable(use, dir string) error {
 	file, err := os.CreateTemp(dir, ".scribe-init-")
 	if err != nil {
-		return &StoreError{use, err}
+		// The cause is in a PathError, whose temporary name would only confuse.
+		return &StoreError{use, fmt.Errorf("cannot write to %s: %w; mount that folder, or name another store", dir, errors.Unwrap(err))}
 	}
 	return errors.Join(file.Close(), os.Remove(file.Name()))
 }
