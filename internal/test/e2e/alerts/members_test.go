@@ -140,7 +140,7 @@ func TestDrillUpgrade(t *testing.T) {
 	}
 	// The older release is below the floor, so one upgraded member waits for the others.
 	upgrade(c.Nodes[0])
-	d.respond("ScribeUpgradeUnfinished", c.Nodes[0], `new version on node`, func() {
+	d.respond("ScribeUpgradeUnfinished", c.Nodes[0], `(?s)this release needs level 10.* 10 +node 2, node 3`, func() {
 		upgrade(c.Nodes...)
 		c.AwaitReady(c.Nodes...)
 	})
