@@ -30,6 +30,6 @@ func (l *ledger) restoreRehearsal() *ledger {
 	restored.scribe("", "restore", l.Backup, o.Dir)
 	restored.launch(1, o)
 	restored.connect()
-	restored.scribe("", "disaster", "done", "erasures")
+	restored.scribe("admin", "disaster", "done", "erasures")
 	return restored
 }

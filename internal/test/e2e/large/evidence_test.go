@@ -35,6 +35,10 @@ func makeEvidence(l *ledger) {
 func (r *reader) wantEvidence(want versions, selection ...string) *client.EvidenceFile {
 	l := r.ledger
 	what := r.describe("evidence " + strings.Join(selection, " "))
+	if slices.Contains(selection, "--prefix") {
+		// The jobs select a few keys by the start of their number.
+		selection = append(selection, "--partial-prefix")
+	}
 	r.scribe(slices.Concat([]string{"evidence", "-o", "evidence.html"}, selection)...)
 	l.scribe("", "verify", "--proof", "evidence.html", "--verifier-key", "ledger.key")
 	file, err := client.CheckEvidence(l.read("evidence.html"), l.verifiers()...)
