@@ -300,6 +300,8 @@ func TestKeyStoreMustBeSharedAndDeletable(t *testing.T) {
 func TestRotationNeedsTheNewKeyOnEveryMember(t *testing.T) {
 	objects := newObjects()
 	h := startWithKeys(t, keyStoreOn(t, objects, "ba"), keyStoreOn(t, objects, "ab"), keyStoreOn(t, objects, "a"))
+	// If a follower's keyring precedes the owner record, the leader's first check rejects the store once.
+	testkit.Await(t, "the leader owns the key store", func() bool { return h.node(1).owners.keys.State().Record.Cluster != "" })
 	writeFor(t, h.node(3), "alice", "k")
 	if _, err := h.node(1).Subjects().RotateMaster(t.Context()); err == nil || !strings.Contains(err.Error(), "node 3 could not open it") {
 		t.Errorf("got %v", err)
