@@ -58,7 +58,7 @@ func checkBooks(l *ledger) {
 	if command.ProcessState.ExitCode() != 1 {
 		l.t.Fatalf("scribe books: %v\n%.2000s", err, out)
 	}
-	for _, text := range []string{accounts + "7: it changes by +1000000", "writer bank", ": 1 finding\n"} {
+	for _, text := range []string{accounts + "7: it changes by +1000000", "writer bank", ": 1 finding;"} {
 		l.wantText("scribe books after the add", string(out), text)
 	}
 }
