@@ -6,7 +6,6 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/threshold"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
-	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sign"
 	"github.com/scribe-ledger/scribe/tlog"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -21,13 +20,15 @@ type ReadHandle struct {
 
 // ordinaryReads has the methods that a ReadHandle shares with its Ledger.
 type ordinaryReads interface {
+	// Without PeekLeaves, the tree would read a whole tile of a segment for each leaf.
+	tlog.LeafPeeker
+
 	NextSeq() uint64
 	Origin() string
 	Signing() *sign.State
 	Indexes() *index.Table
 	SeqAtTime(t int64) (uint64, error)
 	Unsealed(start, end []byte) (size uint64)
-	ReadLeaves(first uint64, dst []merkle.Hash) error
 	Entries(EntriesOptions) (Iterator, error)
 	Scan(ScanOptions) (Iterator, error)
 	QueryIndex(IndexQuery) (IndexIterator, error)

@@ -2,12 +2,14 @@ package ledger_test
 
 import (
 	"errors"
+	"math"
 	"math/rand/v2"
 	"reflect"
 	"testing"
 
 	"pgregory.net/rapid"
 
+	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/ledger/prove"
@@ -124,5 +126,23 @@ func BenchmarkProve(b *testing.B) {
 		if _, err := prover.Prove(ledger.BenchKey(rng.IntN(ledger.BenchEntries)), ledger.Selector{}, nil); err != nil {
 			b.Fatal(err)
 		}
+	}
+}
+
+// TestProofReadsOnlyItsLeaves checks that a prover does not read a whole tile of the segment for each
+// leaf of the ledger tree.
+func TestProofReadsOnlyItsLeaves(t *testing.T) {
+	s := ledger.NewScatteredLedger(t, -1, math.MaxUint64)
+	entries, err := s.Ledger().Entries(ledger.EntriesOptions{From: 1_000})
+	testkit.NoError(t, err)
+	defer entries.Close()
+	if !entries.Next() {
+		t.Fatalf("the entry is missing: %v", entries.Err())
+	}
+
+	s.TakeBytesRead()
+	_, err = prove.New(s.Ledger()).Prove(entries.Entry().Key, ledger.Selector{}, nil)
+	if read := s.TakeBytesRead(); err != nil || read > 96<<10 {
+		t.Errorf("read %d bytes: %v", read, err)
 	}
 }

@@ -87,6 +87,10 @@ func (l ledgerWithLeaves) ReadLeaves(first uint64, dst []merkle.Hash) error {
 	return nil
 }
 
+func (l ledgerWithLeaves) PeekLeaves(first uint64, dst []merkle.Hash) bool {
+	return l.ReadLeaves(first, dst) == nil
+}
+
 func (b *dormantBooks) wantFewRounds(t *testing.T, call func()) {
 	t.Helper()
 	rounds := b.store.measure(call)
