@@ -105,8 +105,8 @@ package's service. It gets the master key, but no signing key, so it signs under
 a new origin. It has a CA of its own, so that production's clients reject it. Its
 cluster name and its stores are production's, followed by a dash and NAME.
 
-The node only reads the backup. It does not get production's credentials for S3,
-but yours, by the rules of scribe init.
+The node only reads the backup. Its credentials for S3 come from your variables,
+by the rules of scribe init, so do not leave production's in them.
 
 Delete the folder and both stores afterwards, because production's erasures do
 not reach them.`,
