@@ -14,6 +14,9 @@ import (
 // response from a name server must not cost the cluster its quorum.
 const dissolvedAfter = 5
 
+// quorumPollInterval is the pause between two queries while the quorum needs the node.
+const quorumPollInterval = time.Second
+
 // A quorumWait implements scribe-node health stoppable.
 type quorumWait struct {
 	query  func() (healthReport, error)
@@ -48,7 +51,7 @@ func (w *quorumWait) awaitStoppable() (healthReport, error) {
 			return report, nil
 		}
 
-		time.Sleep(time.Second)
+		time.Sleep(quorumPollInterval)
 	}
 }
 

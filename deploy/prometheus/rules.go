@@ -1,4 +1,3 @@
-// Package prometheus gives scribe init the alert rules in this folder.
 package prometheus
 
 import _ "embed"

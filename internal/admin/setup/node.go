@@ -12,6 +12,8 @@ import (
 	"github.com/scribe-ledger/scribe/internal/server/config"
 )
 
+const day = 24 * time.Hour
+
 // A folder is a settings file together with the secrets that it names.
 type folder struct {
 	settings config.Config
@@ -25,11 +27,13 @@ func newFolder(cluster string, stores Stores, masterKey []byte) folder {
 	c.Node.Portable = true
 	c.Cluster.Name = cluster
 
-	c.Tier.Backend, c.Tier.Dir = stores.Archive.Backend, stores.Archive.Dir
+	c.Tier.Backend = stores.Archive.Backend
+	c.Tier.Dir = stores.Archive.Dir
 	c.Tier.S3 = f.moveCredentials(stores.Archive.S3, "archive")
 
 	c.Erasure.MasterKeyFile = masterKeyFile
-	c.Erasure.Backend, c.Erasure.Dir = stores.Keys.Backend, stores.Keys.Dir
+	c.Erasure.Backend = stores.Keys.Backend
+	c.Erasure.Dir = stores.Keys.Dir
 	c.Erasure.S3 = f.moveCredentials(stores.Keys.S3, "key-store")
 	return f
 }
@@ -63,9 +67,13 @@ func (f folder) newNode(name string, id uint64, address Address) *node {
 	c.Network = address.network()
 
 	cert, key := name+".pem", name+"-key.pem"
-	c.TLS.CertFile, c.TLS.KeyFile = cert, key
+	c.TLS.CertFile = cert
+	c.TLS.KeyFile = key
+
 	c.Cluster.TLS = "require"
-	c.Cluster.TLSCAFile, c.Cluster.TLSCertFile, c.Cluster.TLSKeyFile = CAFile, cert, key
+	c.Cluster.TLSCAFile = CAFile
+	c.Cluster.TLSCertFile = cert
+	c.Cluster.TLSKeyFile = key
 	return n
 }
 
@@ -117,5 +125,3 @@ func createAuthority(dir, cluster string) (*certs.Authority, error) {
 	}
 	return certs.OpenAuthority(dir, now)
 }
-
-const day = 24 * time.Hour

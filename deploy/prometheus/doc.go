@@ -1,0 +1,2 @@
+// Package prometheus gives scribe init the alert rules in this folder.
+package prometheus
