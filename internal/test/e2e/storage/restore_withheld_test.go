@@ -102,7 +102,7 @@ func TestIncompleteListReleasesNoValues(t *testing.T) {
 	testkit.NoError(t, os.WriteFile(held, []byte(l.CLI(0, "subject", "list", "--held", "--json")), 0o600))
 
 	r := e2e.Start(t, l.restore())
-	for list, cause := range map[string]string{older: "older than the backup", os.DevNull: "cut off", held: "only legal holds"} {
+	for list, cause := range map[string]string{older: "older than the backup", os.DevNull: "the list is empty", held: "only legal holds"} {
 		wantOutput(r, 1, cause, "erase", "--replay", list, "--yes")
 		r.Get("/v1/kv/p/bob").WantStatus(503)
 	}
