@@ -53,12 +53,17 @@ func (w *world) erase(subject string) {
 	w.checkNoRouteLeaks(w.server)
 }
 
-// readObjects returns the contents of a store's objects, except for its owner record.
+// isTransient reports whether a node may replace or delete an object at any time.
+func isTransient(key string) bool {
+	return key == objstore.OwnerName || strings.HasPrefix(key, objstore.ScratchPrefix) || strings.HasPrefix(key, "probes/")
+}
+
+// readObjects returns the contents of a store's objects, except for the transient ones.
 func (w *world) readObjects(store objstore.Store) (contents []string) {
 	for page, err := range objstore.Pages(w.ctx, store, "", "") {
 		w.must(err)
 		for _, o := range page.Objects {
-			if o.Key != objstore.OwnerName {
+			if !isTransient(o.Key) {
 				data, _, err := objstore.ReadAll(w.ctx, store, o.Key, 1<<30)
 				w.must(err)
 				contents = append(contents, string(data))
