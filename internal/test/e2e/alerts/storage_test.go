@@ -55,8 +55,11 @@ func TestDrillDiskAtWatermark(t *testing.T) {
 	for range 600 {
 		// On a busy machine, eviction can fall behind this rate, and the alert would then be right.
 		d.monitor.await("eviction keeps up", func() bool {
-			spare := p.MustMetric("scribe_node_disk_free_bytes") - p.MustMetric("scribe_node_disk_reserve_bytes")
-			return spare > 0.9*watermarkBytes
+			free, freeErr := p.Metric("scribe_node_disk_free_bytes")
+			reserve, reserveErr := p.Metric("scribe_node_disk_reserve_bytes")
+
+			isScraped := freeErr == nil && reserveErr == nil // A scrape can time out on that machine too.
+			return isScraped && free-reserve > 0.9*watermarkBytes
 		})
 		key := (<-tick).Format("150405.000")
 		p.Put(key, string(e2e.Noise(512<<10, key)))
