@@ -56,7 +56,7 @@ type Maintainer struct {
 func New(host *Host, o subject.Options) *Maintainer {
 	m := &Maintainer{host: host, checker: &keyStoreChecker{host: host}}
 	if host.KeyStore != nil {
-		o.Store, o.CheckStore, o.CheckRotation, o.CheckLoss = *host.KeyStore, m.checker.checkStore, m.checker.checkRotation, m.checkLoss
+		o.Store, o.CheckStore, o.CheckRotation, o.CheckLoss = *host.KeyStore, m.checkStore, m.checker.checkRotation, m.checkLoss
 		o.Now = host.Now
 		o.CheckWrite, o.CheckDestroy = host.checkKeyWrite, host.checkKeyDestroy
 		if host.Owner != nil {
@@ -92,6 +92,20 @@ func (m *Maintainer) KeyServiceWarning() condition.Report {
 // Warnings returns the reasons why values with a subject cannot be read, written or erased. Some may be zero.
 func (m *Maintainer) Warnings(isReady bool) []condition.Report {
 	return append([]condition.Report{m.host.ownerWarning(), m.restorer.warning()}, m.eraser.warnings(isReady)...)
+}
+
+// checkStore implements subject.Options.CheckStore.
+func (m *Maintainer) checkStore(ctx context.Context) error {
+	// The probe comes first, because its error names the members whose settings differ.
+	if err := m.checker.checkShared(ctx); err != nil {
+		return err
+	}
+
+	hasRecordedKeyring := m.host.Ledger().Erasure().Revision > 0
+	if hasRecordedKeyring {
+		return nil // The leader recognizes that keyring, even without an owner record.
+	}
+	return m.host.awaitOwnerRecord(ctx)
 }
 
 // checkLoss implements subject.Options.CheckLoss. One member's wrong settings must not make the

@@ -5,10 +5,39 @@ import (
 	"errors"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/stepwise"
 	"github.com/scribe-ledger/scribe/internal/cluster/condition"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/storage/ownership"
 )
+
+const (
+	ownerPollInterval = 50 * time.Millisecond
+	ownerTimeout      = 10 * time.Second
+)
+
+// awaitOwnerRecord waits until the key store has an owner, whichever it is. If keys came first, the
+// leader would take them for those of another cluster, and could erase none.
+func (h *Host) awaitOwnerRecord(ctx context.Context) error {
+	if h.Owner == nil {
+		return nil
+	}
+
+	for waited := time.Duration(0); waited <= ownerTimeout; waited += ownerPollInterval {
+		err := h.Owner.Check(ctx)
+		if h.Owner.State().Record.Cluster != "" {
+			return nil
+		}
+		if err != nil && !ownership.IsWaiting(err) {
+			return err
+		}
+
+		if stepwise.Sleep(ctx, ownerPollInterval) != nil {
+			break
+		}
+	}
+	return errors.New("the leader has not become the owner of the key store; " + sameSettings)
+}
 
 // checkKeyWrite implements subject.Options.CheckWrite.
 func (h *Host) checkKeyWrite(ctx context.Context) error {

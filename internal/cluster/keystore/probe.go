@@ -60,8 +60,8 @@ type keyStoreChecker struct {
 	passed   atomic.Pointer[[]raft.Member] // the members when the check last passed
 }
 
-// checkStore implements subject.Options.CheckStore. It probes the store once for each membership.
-func (c *keyStoreChecker) checkStore(ctx context.Context) error {
+// checkShared probes the store once for each membership.
+func (c *keyStoreChecker) checkShared(ctx context.Context) error {
 	members := c.host.Status().Members.Members
 	if passed := c.passed.Load(); passed != nil && slices.Equal(*passed, members) {
 		return nil

@@ -11,7 +11,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/condition"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/internal/storage/keybackup"
-	"github.com/scribe-ledger/scribe/internal/storage/ownership"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
@@ -21,7 +20,6 @@ const (
 	keyRestoreTries    = 4
 	minKeyRestorePause = 100 * time.Millisecond
 	maxKeyRestorePause = 10 * time.Second
-	ownerPollInterval  = 50 * time.Millisecond
 )
 
 // keyRestorer moves the subject keys that a restore has staged in the data directory into the key
@@ -33,7 +31,6 @@ type keyRestorer struct {
 	// settled is closed once the keys are restored, or the node has stopped waiting for them.
 	settled chan struct{}
 	failure atomic.Pointer[error] // why the keys are still staged, or nil
-	owner   *ownership.Keeper     // of the key store; nil if it is private
 
 	// Owned by the caller of the Task methods.
 	tries  int
@@ -44,7 +41,7 @@ type keyRestorer struct {
 
 // newKeyRestorer returns a keyRestorer that is settled unless it has work.
 func newKeyRestorer(host *Host, keys *subject.Keys) *keyRestorer {
-	r := &keyRestorer{host: host, keys: keys, settled: make(chan struct{}), owner: host.Owner}
+	r := &keyRestorer{host: host, keys: keys, settled: make(chan struct{})}
 	isStaged := keybackup.IsStaged(host.FS, host.Dir)
 	if isStaged && keys == nil {
 		r.failure.Store(&nodeapi.ErrNoErasure)
@@ -102,7 +99,7 @@ func (r *keyRestorer) Run(ctx context.Context) {
 }
 
 func (r *keyRestorer) restore(ctx context.Context) (subject.RestoreResult, error) {
-	if err := r.awaitOwnerRecord(ctx); err != nil {
+	if err := r.host.awaitOwnerRecord(ctx); err != nil {
 		return subject.RestoreResult{}, err
 	}
 	result, err := r.keys.RestoreMissing(ctx, keybackup.ReadStaged(r.host.FS, r.host.Dir))
@@ -110,23 +107,6 @@ func (r *keyRestorer) restore(ctx context.Context) (subject.RestoreResult, error
 		return result, err
 	}
 	return result, keybackup.RemoveStaged(r.host.FS, r.host.Dir)
-}
-
-// awaitOwnerRecord waits until the key store has an owner, whichever it is. If keys came first, the
-// leader would take them for those of another cluster, and could erase none.
-func (r *keyRestorer) awaitOwnerRecord(ctx context.Context) error {
-	for waited := time.Duration(0); r.owner != nil; waited += ownerPollInterval {
-		err := r.owner.Check(ctx)
-		switch {
-		case r.owner.State().Record.Cluster != "":
-			return nil
-		case err != nil && !ownership.IsWaiting(err):
-			return err
-		case waited > maxKeyRestorePause || stepwise.Sleep(ctx, ownerPollInterval) != nil:
-			return errors.New("the leader has not become the owner of the key store")
-		}
-	}
-	return nil
 }
 
 // warning reports keys that are still staged. No erasure reaches them there.

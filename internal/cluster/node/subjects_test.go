@@ -297,11 +297,45 @@ func TestKeyStoreMustBeSharedAndDeletable(t *testing.T) {
 	}
 }
 
+// lateOwnerStore fails the writes of the owner record until isOpen is set.
+type lateOwnerStore struct {
+	objstore.Store
+	isOpen atomic.Bool
+}
+
+func (s *lateOwnerStore) Put(ctx context.Context, key string, body objstore.Body, o objstore.PutOptions) (objstore.Object, error) {
+	if key == objstore.OwnerName && !s.isOpen.Load() {
+		return objstore.Object{}, errors.New("the owner record is delayed")
+	}
+	return s.Store.Put(ctx, key, body, o)
+}
+
+// A leader that finds a keyring without an owner record takes it for another ledger's.
+func TestFirstKeyringFollowsTheOwnerRecord(t *testing.T) {
+	objects := &lateOwnerStore{Store: newObjects()}
+	keys := keyStoreOn(t, objects, "a")
+	follower := startWithKeys(t, keys, keys, keys).node(3)
+
+	ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
+	defer cancel()
+	if _, err := follower.Write(ctx, putFor("alice", "k", "v")); err == nil {
+		t.Error("a follower has written to a key store without an owner")
+	}
+
+	isEmpty, err := follower.Subjects().IsStoreEmpty(t.Context())
+	testkit.NoError(t, err)
+	if !isEmpty {
+		t.Error("the keyring precedes the owner record")
+	}
+
+	objects.isOpen.Store(true)
+	writeFor(t, follower, "alice", "k")
+	wantValue(t, follower, "k", nil)
+}
+
 func TestRotationNeedsTheNewKeyOnEveryMember(t *testing.T) {
 	objects := newObjects()
 	h := startWithKeys(t, keyStoreOn(t, objects, "ba"), keyStoreOn(t, objects, "ab"), keyStoreOn(t, objects, "a"))
-	// If a follower's keyring precedes the owner record, the leader's first check rejects the store once.
-	testkit.Await(t, "the leader owns the key store", func() bool { return h.node(1).owners.keys.State().Record.Cluster != "" })
 	writeFor(t, h.node(3), "alice", "k")
 	if _, err := h.node(1).Subjects().RotateMaster(t.Context()); err == nil || !strings.Contains(err.Error(), "node 3 could not open it") {
 		t.Errorf("got %v", err)
