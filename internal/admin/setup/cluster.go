@@ -45,9 +45,6 @@ func (c Cluster) Write(ctx context.Context, dir string) error {
 	if err := c.check(); err != nil {
 		return err
 	}
-	if err := checkAbsent(dir); err != nil {
-		return err
-	}
 
 	origin := c.Name + "/" + strings.ToLower(rand.Text()[:originLetters])
 	signingKey, err := sign.NewKey(origin, rand.Reader)
@@ -61,10 +58,8 @@ func (c Cluster) Write(ctx context.Context, dir string) error {
 	secrets.files[signingKeyFile] = []byte(signingKey.Secret())
 
 	nodes := c.listFirstMembers(secrets)
-	for _, n := range nodes {
-		if err := n.check(); err != nil {
-			return err
-		}
+	if err := checkFolder(dir, nodes...); err != nil {
+		return err
 	}
 	if !c.SkipsStoreCheck {
 		if err := c.Stores.check(ctx); err != nil {

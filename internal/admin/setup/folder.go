@@ -55,8 +55,15 @@ func (f files) write(dir string, m modes) error {
 	return nil
 }
 
-// checkAbsent returns an error if dir exists.
-func checkAbsent(dir string) error {
+// checkFolder returns an error if a node would reject its settings, or if dir exists. It is quick,
+// so it precedes the checks of the stores.
+func checkFolder(dir string, nodes ...*node) error {
+	for _, n := range nodes {
+		if err := n.check(); err != nil {
+			return err
+		}
+	}
+
 	if _, err := os.Lstat(dir); err == nil {
 		return fmt.Errorf("%s already exists, and is never overwritten; name a new folder with --dir", dir)
 	}

@@ -51,10 +51,7 @@ func (s *Secrets) WriteRehearsal(ctx context.Context, dir string, r Rehearsal) (
 	// With the default, a rehearsal that is installed as /etc/scribe would open production's data.
 	n.settings.Node.DataDir = "scribe-data"
 
-	if err := n.check(); err != nil {
-		return Stores{}, err
-	}
-	if err := checkAbsent(dir); err != nil {
+	if err := checkFolder(dir, n); err != nil {
 		return Stores{}, err
 	}
 	if !r.SkipsStoreCheck {

@@ -61,10 +61,7 @@ func (s *Secrets) WriteMember(dir string, id uint64, address Address) error {
 	n.settings.Cluster.JoinKeyFile = AdminKeyFile
 	n.files[AdminKeyFile] = joinKey
 
-	if err := n.check(); err != nil {
-		return err
-	}
-	if err := checkAbsent(dir); err != nil {
+	if err := checkFolder(dir, n); err != nil {
 		return err
 	}
 	return userfile.CreateTree(dir, func(draft string) error { return n.write(draft, ca) })
