@@ -128,6 +128,19 @@ func (b *Bucket) Open(_ context.Context, s Segment) (segfile.Source, io.Closer, 
 	return src, io.NopCloser(nil), err
 }
 
+// A wholeObject is the source for a reader that needs every byte of a segment. Such a reader advances
+// through the blocks, the index and the leaves at the same time, and the table's own read-ahead
+// covers only the blocks. Without this source, each small part of the others costs a request.
+type wholeObject struct{ *objstore.Cold }
+
+const wholeObjectChunkBytes = 1 << 20
+
+// ReadAt prefetches the chunk that contains off and the next one, and reads from them.
+func (o wholeObject) ReadAt(p []byte, off int64) (int, error) {
+	o.Prefetch(off-off%wholeObjectChunkBytes, 2*wholeObjectChunkBytes)
+	return o.Cold.ReadAt(p, off)
+}
+
 func (b *Bucket) readTile(ctx context.Context, t merkle.Tile) ([]merkle.Hash, error) {
 	data := make([]byte, t.Width*merkle.HashSize)
 	err := archive.FollowTile(ctx, b.store, t, func(name string) error {

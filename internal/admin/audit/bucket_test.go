@@ -180,3 +180,21 @@ func TestHistory(t *testing.T) {
 		t.Errorf("another history: %+v", r.Findings)
 	}
 }
+
+// A request to S3 takes as long as the transfer of many blocks, so an audit must not make one for each.
+func TestSegmentIsReadInLargeRanges(t *testing.T) {
+	const entries = 40_000
+	store := objstore.NewMem(objstore.MemOptions{})
+	l := newLedgerIn(t, store)
+	l.Fill(entries)
+	l.publish()
+
+	before := store.Count(objstore.OpGet)
+	r, _ := l.audit(nil, Options{})
+	requireClean(t, r)
+
+	const tiles = entries / merkle.TileWidth // each is an object of its own
+	if requests := store.Count(objstore.OpGet) - before; requests > 2*tiles {
+		t.Errorf("the audit of %d tiles and their entries took %d requests", tiles, requests)
+	}
+}

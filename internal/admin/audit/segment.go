@@ -9,6 +9,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/sstable"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
@@ -41,12 +42,15 @@ func (s *copyAudit) auditAndCatalog(ctx context.Context, g Segment, spans []span
 // auditSegment reads one segment, advances the ledger tree over it and computes the roots of spans.
 func (s *copyAudit) auditSegment(ctx context.Context, g Segment, spans []span, keep func(*sstable.Entry)) error {
 	src, file, err := s.copy.Open(ctx, g)
-	var t *sstable.Table
 	if err != nil {
 		return err
 	}
 	defer file.Close()
-	t, err = sstable.Open(src, sstable.Options{ResidentBytes: -1, Cache: sstable.NewBlockCache(cacheBytes)})
+	if cold, isRemote := src.(*objstore.Cold); isRemote {
+		src = wholeObject{cold}
+	}
+
+	t, err := sstable.Open(src, sstable.Options{ResidentBytes: -1, Cache: sstable.NewBlockCache(cacheBytes)})
 	if err != nil {
 		return err
 	}
