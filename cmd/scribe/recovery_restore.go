@@ -159,7 +159,7 @@ func (rc *restoreCmd) restoreBackup(ctx context.Context, store objstore.Store, o
 	if from.Keys.Keys > 0 {
 		p.Printf("keys      %d, which the node moves into its key store; give it the master key\n", from.Keys.Keys)
 	}
-	if from.Keys.MayUndoErasures {
+	if from.WithholdsValues {
 		p.Printf("withheld  %s\n", withheldAdvice)
 	}
 	p.Printf("restored  start it with: scribe-node --data-dir %s --node-id %d\n", humanize.Key(opts.Dir), opts.NodeID)

@@ -27,6 +27,8 @@ type Survivors struct {
 
 	keyStore *subject.Copy                // nil unless HasKeyStore
 	erased   map[erasure.SubjectID]uint32 // the newest generation that either store has erased
+	// hasBackupKeys indicates that the key store's owner was itself restored, and still withheld values.
+	hasBackupKeys bool
 }
 
 // A SurvivorError indicates that one of the ledger's own stores could not be examined.
@@ -101,12 +103,15 @@ func (t archiveTree) RootAt(size uint64) (merkle.Hash, error) {
 func (s *Survivors) examineKeyStore(ctx context.Context, store objstore.Store, ledgerID string) error {
 	limited, cancel := dial.WithTimeout(ctx, survivorTimeout)
 	defer cancel()
-	switch owner, err := ownership.Read(limited, store); {
+	owner, err := ownership.Read(limited, store)
+	switch {
 	case err == nil && owner.Ledger != ledgerID:
 		return nil
 	case err != nil && !errors.Is(err, ownership.ErrNoRecord): // a store of level 5 has none
 		return err
 	}
+	s.hasBackupKeys = owner.WithholdsValues
+
 	keys, err := subject.OpenCopy(ctx, store)
 	if err != nil {
 		return err

@@ -59,7 +59,8 @@ func (n *Node) openOwners() {
 			f := n.identity.Record.Failover
 			return f != nil && f.Cluster == n.ClusterID() && n.identity.DescendsFrom(cluster)
 		},
-		IsVoid: func(cluster string) bool { return n.failover.IsVoidCluster(cluster) },
+		IsVoid:          func(cluster string) bool { return n.failover.IsVoidCluster(cluster) },
+		WithholdsValues: n.WithholdsValues,
 	}
 	period := ownership.MaxPeriod
 	if t := o.Tier; t != nil && t.Interval > 0 {

@@ -12,7 +12,8 @@ import (
 //
 // Two records state this. The restore leaves a file in each directory that it fills, which takes effect from
 // the first start. The checklist then carries the state to the members that join, and through a recovery.
-// An embedded ledger has only the file.
+// An embedded ledger has only the file. The owner records of the stores repeat the state for a further
+// restore, which finds the backup's keys in the key store.
 
 // WithholdsValues reports whether the node withholds the values that have a subject. It never blocks.
 func (n *Node) WithholdsValues() bool {

@@ -98,7 +98,8 @@ func (k *Keeper) isRenewalDue(s *State) bool {
 	if k.host.Role() != Leading {
 		return false
 	}
-	return k.host.Now().Sub(s.wroteAt) >= k.opts.Period || k.lacksDeclaration(&s.Record)
+	isOutdated := k.lacksDeclaration(&s.Record) || s.Record.WithholdsValues != k.host.WithholdsValues()
+	return isOutdated || k.host.Now().Sub(s.wroteAt) >= k.opts.Period
 }
 
 // Wait returns the time until Step has work, unless this member's role changes.
@@ -252,6 +253,7 @@ func (k *Keeper) stamped(r Record) Record {
 	r.Kind, r.Ledger, r.Cluster = k.opts.Kind, k.host.LedgerID, k.host.ClusterID
 	r.Node, r.Place, r.Stopped = k.host.NodeID, k.host.Place, false
 	r.Members = k.host.Members()
+	r.WithholdsValues = k.host.WithholdsValues()
 	r.LeaseMillis, r.Size, r.Root = k.lease().Milliseconds(), size, root.String()
 	if k.lacksDeclaration(&r) {
 		r.Declaration = k.declaration()

@@ -77,6 +77,9 @@ type Record struct {
 	Stopped bool   `json:"stopped,omitempty"`
 	// Members are the instances of the owner's members. Only they can succeed it in a failover.
 	Members []uint64 `json:"members,omitempty"`
+	// WithholdsValues indicates that the owner's subject keys come from a backup, and that it has not
+	// repeated the later erasures. A manifest cannot say so until the ledger has another segment.
+	WithholdsValues bool `json:"withholds_values,omitempty"`
 	// Size and Root are that member's position in the ledger.
 	Size uint64 `json:"tree_size,omitempty"`
 	Root string `json:"root,omitempty"`

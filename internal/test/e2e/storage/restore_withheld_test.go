@@ -1,8 +1,10 @@
 package storage
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -85,6 +87,53 @@ func TestRestoreWithholdsValuesUntilReplay(t *testing.T) {
 	again.Get("/v1/kv/p/bob").WantStatus(503)
 	again.CLI(0, "disaster", "done", "erasures")
 	again.Get("/v1/kv/p/bob").WantBody("inherited")
+}
+
+// The first restore has put the backup's keys into the key store, so the second takes none from a backup.
+func TestRepeatedRestoreStillWithholdsValues(t *testing.T) {
+	t.Parallel()
+	l := newLostLedger(t)
+	withoutKeys := t.TempDir()
+	l.CLI(0, "backup", withoutKeys, "--no-subject-keys")
+
+	// The command sees only the first restore's archive, and the backup without keys only its key store.
+	restores := map[string]func(t *testing.T, archive string, options *e2e.Options){
+		"archive by flag": func(_ *testing.T, archive string, options *e2e.Options) {
+			options.Args = []string{"--restore-from", archive}
+		},
+		"archive by command": func(t *testing.T, archive string, options *e2e.Options) {
+			e2e.WantOutput(t, nil, 0, "restore "+archive+" "+options.Dir)
+		},
+		"backup without keys": func(t *testing.T, _ string, options *e2e.Options) {
+			options.Env = append(options.Env, "SCRIBE_TIER_DIR="+t.TempDir())
+			options.Args = []string{"--restore-from", withoutKeys}
+		},
+	}
+
+	for name, restore := range restores {
+		for isReplayed, want := range map[bool]int{false: 503, true: 200} {
+			t.Run(fmt.Sprintf("%s, replayed %t", name, isReplayed), func(t *testing.T) {
+				t.Parallel()
+				archive := t.TempDir()
+				env := slices.Concat(l.env, []string{"SCRIBE_TIER_POLICY_INTERVAL=200ms", "SCRIBE_TIER_DIR=" + archive, "SCRIBE_ERASURE_DIR=" + t.TempDir()})
+
+				first := e2e.Start(t, e2e.Options{Env: env, Args: []string{"--restore-from", l.backup}})
+				if isReplayed {
+					first.CLI(0, "erase", "--replay", l.list, "--yes")
+				}
+				first.CLI(0, "tier")
+				first.Stop()
+
+				options := e2e.Options{Dir: t.TempDir(), Env: env}
+				restore(t, archive, &options)
+				second := e2e.Start(t, options)
+				second.Get("/v1/kv/p/bob").WantStatus(want)
+
+				second.CLI(0, "disaster", "done", "erasures")
+				second.Get("/v1/kv/p/bob").WantStatus(200)
+			})
+		}
+	}
 }
 
 func TestIncompleteListReleasesNoValues(t *testing.T) {
