@@ -3,6 +3,7 @@ package objstore
 import (
 	"encoding/hex"
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -24,7 +25,7 @@ import (
 //	time                                    signed time, if the ledger has regions; mutable
 //	owner                                   the cluster that may change the store; mutable
 //	recoveries/<cluster>-<node>             the recovery of a former cluster's member; mutable
-//	scratch/…                               preflight test objects; removed by Sweep
+//	scratch/…                               probes of the store; Sweep removes those that are left
 const (
 	LedgerName     = "ledger.json"
 	CheckpointName = "checkpoint"
@@ -44,6 +45,11 @@ const (
 	rootDigits     = 16
 	numberDigits   = 20 // digits of the largest uint64, so that names sort numerically
 )
+
+// probeName matches the names that this and earlier versions use under ScratchPrefix. The names with a
+// further slash are those of Preflight and ProbeParts, whose callers choose the first part.
+var probeName = regexp.MustCompile(`^` + ScratchPrefix +
+	`(rewind|take-over|(clock|mend)-[^/]+|(node-\d+-[0-9a-f]{16}|(init-)?[A-Z2-7]{26,})/[^/]+)$`)
 
 // SegmentName returns the object name for the segment with the given entries and root. Files with
 // the same entries may differ in their bytes, and the first one uploaded wins.

@@ -24,10 +24,12 @@ type Probing interface {
 }
 
 // Preflight tests a store's capabilities using a few small objects under ScratchPrefix, which it
-// then deletes. token is part of their keys and must be unique to the call. An error means that the
-// store is unreachable, denied access or failed. A missing capability is not an error. Retries wait
-// at least a second, because some stores allow only one write per second to a key. Preflight waits
-// by calling sleep, or in real time if sleep is nil.
+// then deletes. token is part of their keys and must be unique to the call. Sweep removes the objects
+// of an interrupted call only if they match probeName.
+//
+// An error means that the store is unreachable, denied access or failed. A missing capability is not
+// an error. Retries wait at least a second, because some stores allow only one write per second to a
+// key. Preflight waits by calling sleep, or in real time if sleep is nil.
 func Preflight(ctx context.Context, s Store, token string, wantLock bool, sleep func(context.Context, time.Duration) error,
 ) (Report, error) {
 	p := preflight{s: s, retry: Retry{Tries: 4, Backoff: probeBackoff, Sleep: sleep}, dir: ScratchPrefix + token,

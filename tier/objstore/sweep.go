@@ -123,7 +123,7 @@ func Sweep(ctx context.Context, store Store, opts SweepOptions, at *SweepCursor)
 		case sweepManifests:
 			err = s.sweepManifestPage(ctx)
 		case sweepScratch:
-			err = s.sweepObjectPage(ctx, ScratchPrefix, func(context.Context, string) (bool, error) { return true, nil })
+			err = s.sweepObjectPage(ctx, ScratchPrefix, isProbe)
 		case sweepUploads:
 			err = s.sweepUploadPage(ctx)
 		}
@@ -196,6 +196,10 @@ func (s *sweep) storeTime(ctx context.Context) (time.Time, error) {
 	}
 	return o.Modified, err
 }
+
+// isProbe reports whether an object under ScratchPrefix is the ledger's. An archive can fill a bucket,
+// in which people use that common name for their own data.
+func isProbe(_ context.Context, name string) (bool, error) { return probeName.MatchString(name), nil }
 
 // sweepObjectPage sweeps one page of the objects under prefix, advancing the cursor after each
 // object.

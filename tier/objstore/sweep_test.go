@@ -2,6 +2,7 @@ package objstore_test
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"slices"
@@ -74,11 +75,15 @@ func TestSweep(t *testing.T) {
 		put(t, store, name, true)
 		kept[name] = i%2 == 0
 	}
-	others := []string{"checkpoint", "ledger.json", "segments/mine.txt", objstore.ManifestName(1, merkle.Hash{1}), "tiles/tile/0/000"}
+	others := []string{"checkpoint", "ledger.json", "segments/mine.txt", objstore.ManifestName(1, merkle.Hash{1}), "tiles/tile/0/000",
+		"scratch/mine.txt", "scratch/owner", "scratch/keys/keyring/00000001", "scratch/node-1/segments/a.seg"}
 	for _, name := range others {
 		put(t, store, name, false)
 	}
-	put(t, store, "scratch/probe", false)
+	for _, probe := range []string{"clock-00000000000000ff", "mend-1-ff-a.seg", "rewind", "take-over",
+		"node-1-00000000000000ff/put", "init-" + rand.Text() + "/range", rand.Text() + "/parts"} {
+		put(t, store, objstore.ScratchPrefix+probe, false)
+	}
 	fault = func(q objstore.Request) objstore.Fault { // an upload that was never completed
 		if q.Op == objstore.OpComplete || q.Op == objstore.OpAbort {
 			return objstore.Fault{Kind: objstore.Overloaded}
