@@ -171,6 +171,10 @@ func TestHelpRejectsUnknownTopics(t *testing.T) {
 			t.Errorf("scribe help %s: exit %d, output %q, error %q; want a usage error with %s", words, code, out, stderr, want)
 		}
 	}
+
+	if _, _, stderr := c.run("help", ""); !strings.Contains(stderr, `unknown help topic "";`) {
+		t.Errorf("an empty topic: %s", stderr)
+	}
 }
 
 func TestHelpAcceptsEveryCommand(t *testing.T) {

@@ -70,6 +70,10 @@ func checkHelpArgs(help *cobra.Command, args []string) error {
 // listSimilarNames returns the names of the commands and topics that start with typed, or else of
 // those that need the fewest edits, up to two.
 func listSimilarNames(candidates []*cobra.Command, typed string) []string {
+	if typed == "" {
+		return nil // Every name starts with it.
+	}
+
 	// Cobra suggests only commands that can run, so each candidate gets a stand-in that can.
 	standIns := &cobra.Command{}
 	for _, cmd := range candidates {

@@ -258,8 +258,8 @@ func (pr *printer) printMemberNotes(members []client.Member) {
 			}
 			notes = append(notes, note+".")
 		case m.Standby:
-			notes = append(notes,
-				fmt.Sprintf("Node %d is a standby: it becomes a voter once it has caught up and the cluster needs another voter.", m.NodeID))
+			notes = append(notes, fmt.Sprintf("Node %d is a standby: it becomes a voter once it has caught up, "+
+				"can open the key store if there is one, and the cluster needs another voter.", m.NodeID))
 		}
 	}
 	if len(notes) > 0 {
