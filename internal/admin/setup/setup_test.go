@@ -166,6 +166,30 @@ func TestFolderStores(t *testing.T) {
 	wantRefusal(t, parent, "is not empty", func() error { return c.Write(t.Context(), parent+"/second") })
 }
 
+func TestLinkedFolderStores(t *testing.T) {
+	shared, parent := t.TempDir(), t.TempDir()
+	for _, name := range []string{"archive", "keys"} {
+		testkit.NoError(t, os.Mkdir(shared+"/"+name, 0o700))
+		testkit.NoError(t, os.Symlink(name, shared+"/to-"+name))
+	}
+	write := func(keys string) error {
+		return newCluster(t, shared+"/archive", keys).Write(t.Context(), parent+"/payments")
+	}
+
+	for _, keys := range []string{"/to-archive", "/to-archive/not/yet"} {
+		wantRefusal(t, parent, "overlaps the archive", func() error { return write(shared + keys) })
+	}
+	testkit.NoError(t, write(shared+"/to-keys"))
+
+	secrets, err := OpenSecrets(parent + "/payments/secrets")
+	testkit.NoError(t, err)
+	r := Rehearsal{Name: "drill", Address: Address{"10.1.0.1", 8001, 9001}, Backup: "/mnt/backup", KeyStore: shared + "/keys/drill"}
+	wantRefusal(t, parent, "overlaps dir:"+shared+"/to-keys", func() error {
+		_, err := secrets.WriteRehearsal(t.Context(), parent+"/drill", r)
+		return err
+	})
+}
+
 func TestMember(t *testing.T) {
 	production := writeProduction(t)
 	before := readTree(t, production)
