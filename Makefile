@@ -8,7 +8,7 @@ S3DATA ?= scribe-s3
 # With -trimpath, all checkouts and the test of `go install` share one build cache.
 export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
 # The commit of the last release. CONTRIBUTING.md says when to change it.
-RELEASE ?= 3c7cb96
+RELEASE ?= 7762133
 # By default, a program built with -race waits a second before it exits, and the tests run thousands.
 export GORACE ?= atexit_sleep_ms=0
 # The programs that the checks install or build. Those on the caller's PATH take precedence.

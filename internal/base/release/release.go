@@ -10,7 +10,7 @@ import (
 )
 
 // Number is the release that this source is, or will become. `make dist` reads it from this line.
-const Number = "0.10.0"
+const Number = "0.11.0"
 
 const modulePath = "github.com/scribe-ledger/scribe"
 

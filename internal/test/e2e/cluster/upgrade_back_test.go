@@ -6,20 +6,16 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/url"
-	"os"
-	"path/filepath"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
-	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
 // TestUpgradeAndBack upgrades a cluster from the release in -older, downgrades it and upgrades it
 // again, all under load. A fourth member joins with the current binary and is
-// downgraded with the others. Account rules are refused until the confirmation. `make upgrade` runs it.
+// downgraded with the others. `make upgrade` runs it.
 func TestUpgradeAndBack(t *testing.T) {
 	const writers, perSecond, longest = 100, 2000, 1500 * time.Millisecond
 	if *e2e.Older == "" {
@@ -56,18 +52,9 @@ func TestUpgradeAndBack(t *testing.T) {
 		}
 	}
 
-	rules := filepath.Join(t.TempDir(), "rules.json")
-	testkit.NoError(t, os.WriteFile(rules, []byte(`{"records":"pay/","accounts":[{"prefix":"wallets/","unit":"EUR"}]}`), 0o600))
-	wantRulesRefused := func(p *e2e.Peer) {
-		if message := p.CLI(1, "accounts", "set", rules); !strings.Contains(message, "upgrade") {
-			t.Fatalf("the refusal of account rules does not name the upgrade: %s", message)
-		}
-	}
-
 	leader := c.Leader()
 	for _, p := range append(c.Except(leader), leader) {
 		restart(p, "", region)
-		wantRulesRefused(p)
 	}
 	c.AddJoiner(first).Start(region)
 	c.AwaitMembers(c.Nodes, c.Nodes...)
@@ -83,7 +70,6 @@ func TestUpgradeAndBack(t *testing.T) {
 	}
 	c.Except(c.Leader())[0].CLI(0, "upgrade", "confirm")
 	awaitOutput(first, "nothing to confirm", "upgrade")
-	first.CLI(0, "accounts", "set", rules)
 	awaitOutput(first, `"region":"north"`, "members", "--json")
 	end := f.AwaitAck(time.Now()).Done
 	f.End()

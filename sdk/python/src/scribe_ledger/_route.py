@@ -8,7 +8,7 @@ import httpx
 from ._credentials import Credentials, is_plain
 from ._encoding import clean_header
 
-VERSION = "0.10.0"
+VERSION = "0.11.0"
 
 _DEFAULT_HEADERS = {"User-Agent": f"scribe-ledger-python/{VERSION}", "Accept-Encoding": "identity"}
 _HEADER_NAME = re.compile(r"[\w!#$%&'*+.^`|~-]+", re.ASCII)

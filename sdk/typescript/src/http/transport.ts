@@ -168,7 +168,7 @@ export interface Request {
 
 const MIN_BACKOFF_MS = 50;
 const MAX_BACKOFF_MS = 2000;
-export const USER_AGENT = "scribe-ledger-typescript/0.10.0";
+export const USER_AGENT = "scribe-ledger-typescript/0.11.0";
 /** How often a call is repeated because its credentials have changed. */
 const MAX_RENEWALS = 2;
 /** An endpoint that cannot sign may be a load balancer, so this many rounds are not counted. */
