@@ -35,6 +35,7 @@ var layers = []map[string]string{
 		"internal/base/hashindex":     "",
 		"internal/base/humanize":      "",
 		"internal/storage/jsonfilter": "",
+		"internal/base/keyprefix":     "",
 		"internal/base/logflow":       "",
 		"internal/base/metricset":     "",
 		"internal/server/opfield":     "",
@@ -81,7 +82,7 @@ var layers = []map[string]string{
 		"wal":                        "metricset raft vfs",
 	},
 	{
-		"internal/payments/accounts": "integer transfer",
+		"internal/payments/accounts": "integer keyprefix transfer",
 		"internal/security/cosig":    "tlog",
 		"internal/base/diag":         "access release vfs",
 		"internal/cluster/runbook":   "condition",
@@ -162,7 +163,7 @@ var layers = []map[string]string{
 		"internal/server/privacy": "access erasure feed humanize index ledger retention subject threshold tlog",
 	},
 	{
-		"httpapi": `access accounts admission bookplan checklist clock command condition cosig diag erasure evidence failover feed httpserver jsonenc jsonfilter listwire logflow
+		"httpapi": `access accounts admission bookplan checklist clock command condition cosig diag erasure evidence failover feed httpserver jsonenc jsonfilter keyprefix listwire logflow
 			identity index integer ledger manifest merkle metricset nodeapi objstore percent position privacy prove quota readlog request retention runbook sign stateproof subject system threshold timeline tlog trust vfs`,
 		"internal/admin/audit": `access accounts archive command erasure identity index integer journal manifest merkle objstore
 			plaintext segfile sign sstable stateproof system tlog transfer trust userfile vfs wire`,
@@ -204,7 +205,7 @@ var layers = []map[string]string{
 	{
 		"embedded/embeddedtest": "client embedded",
 		"cmd/scribe": `access accounts archive audit auditfeed awskms backoff backup books bootstrap bulk calljson certs checklist client
-			config cosig datafile diag dial doctor erasure evidence failback forward fsck gateway history holdexpiry httpapi httpserver humanize identity index inspect integer jsonfilter keybackup lake masterkey migrate objopen
+			config cosig datafile diag dial doctor erasure evidence failback forward fsck gateway history holdexpiry httpapi httpserver humanize identity index inspect integer jsonfilter keybackup keyprefix lake masterkey migrate objopen
 			logflow objstore plaintext position readlog readonly reconcile recovery reload segfile setup sign sstable subject system tlog transfer trust userfile vfs
 			wiring witness xlsx`,
 		"cmd/scribe-cluster": "certs client config diag identity signer vfs",
