@@ -22,12 +22,14 @@ type Change struct {
 	Principal string // the admin; empty in an unprotected ledger
 	Records   string
 	Book      *accounts.Book // nil for a drop
+	// PartialPrefix confirms the prefixes of the new lines of Book.
+	PartialPrefix bool
 }
 
 // Prepare returns the write for c, or nil if the book already has those rules. Unless c is a drop, it also
 // returns the totals of the existing accounts.
 //
-// It returns an *accounts.Violation, ErrNotFound, ledger.ErrAnonymous, or the error of a scan.
+// It returns an *accounts.Violation, a *keyprefix.Error, ErrNotFound, ledger.ErrAnonymous, or the error of a scan.
 func Prepare(ctx context.Context, l *ledger.Ledger, c Change) (*ledger.Command, []accounts.Total, error) {
 	if c.Principal == "" && l.Access().Protected() {
 		return nil, nil, ledger.ErrAnonymous
@@ -41,7 +43,7 @@ func Prepare(ctx context.Context, l *ledger.Ledger, c Change) (*ledger.Command, 
 
 	book := *c.Book
 	book.SetBy = c.Principal
-	return p.prepareSet(ctx, &book)
+	return p.prepareSet(ctx, &book, c.PartialPrefix)
 }
 
 // A planner prepares one change of one revision of the books.
@@ -54,7 +56,7 @@ func (p planner) newCommand(op ledger.WriteOp) *ledger.Command {
 	return &ledger.Command{Principal: accounts.Principal, BookRevision: p.books.Revision(), Ops: []ledger.WriteOp{op}}
 }
 
-func (p planner) prepareSet(ctx context.Context, book *accounts.Book) (*ledger.Command, []accounts.Total, error) {
+func (p planner) prepareSet(ctx context.Context, book *accounts.Book, isConfirmed bool) (*ledger.Command, []accounts.Total, error) {
 	// Each member will parse the stored form, which set_by has made longer than the request.
 	value := book.Encode()
 	if _, err := p.books.After(book.RulesKey(), value); err != nil {
@@ -63,6 +65,9 @@ func (p planner) prepareSet(ctx context.Context, book *accounts.Book) (*ledger.C
 
 	earlier := p.books.Book(book.Records)
 	if err := checkOwners(p.ledger.Access(), book, earlier); err != nil {
+		return nil, nil, err
+	}
+	if err := book.CheckNewLines(earlier, isConfirmed); err != nil {
 		return nil, nil, err
 	}
 
@@ -86,7 +91,7 @@ func (p planner) prepareSet(ctx context.Context, book *accounts.Book) (*ledger.C
 // prefixes of the earlier version, which may be nil, so that a later tenant cannot block a change of bounds.
 func checkOwners(keys *access.Table, book, earlier *accounts.Book) error {
 	reserved := cmp.Or(keys.Prefix(), access.DefaultPrefix)
-	for _, prefix := range append(book.Prefixes(), book.Records) {
+	for _, prefix := range book.AllPrefixes() {
 		if earlier != nil && (earlier.IsAccountKey(prefix) || earlier.IsRecordKey(prefix)) {
 			continue
 		}

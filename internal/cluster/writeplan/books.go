@@ -20,7 +20,8 @@ func (p *Plan) checkRules(cmd *ledger.Command) (Facts, error) {
 		return Facts{}, nil
 	}
 
-	w := accounts.Write{Ops: make([]accounts.Op, len(cmd.Ops)), IsBatch: cmd.IsBatch, FindRecord: p.findHoldRecord}
+	w := accounts.Write{Ops: make([]accounts.Op, len(cmd.Ops)), IsBatch: cmd.IsBatch, FindRecord: p.findHoldRecord,
+		HasAccount: p.hasAccount}
 	for i := range cmd.Ops {
 		w.Ops[i] = toRuleOp(&cmd.Ops[i])
 	}
@@ -78,6 +79,14 @@ func (p *Plan) findHoldRecord(key string) (*transfer.Record, error) {
 		return nil, err
 	}
 	return accounts.ParseHoldRecord(e.ContentType, e.Value), nil
+}
+
+func (p *Plan) hasAccount(key string) (bool, error) {
+	_, err := p.Ledger.Get([]byte(key), ledger.Selector{})
+	if errors.As(err, new(*ledger.NotFoundError)) {
+		return false, nil
+	}
+	return err == nil, err
 }
 
 // withDemands returns w with the demands among its facts, or its rejection if it would encrypt a record.

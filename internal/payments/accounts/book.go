@@ -76,6 +76,9 @@ func (b *Book) Prefixes() []string {
 	return outermost
 }
 
+// AllPrefixes returns the prefixes of b's accounts, and that of its records.
+func (b *Book) AllPrefixes() []string { return append(b.Prefixes(), b.Records) }
+
 // IsRecordKey reports whether key is under b's records prefix.
 func (b *Book) IsRecordKey(key string) bool { return strings.HasPrefix(key, b.Records) }
 
@@ -122,6 +125,11 @@ func (b *Book) lookUp(key string) (a Account) {
 func (l *Line) matches(key string) bool {
 	rest, hasPrefix := strings.CutPrefix(key, l.Prefix)
 	return hasPrefix && strings.HasSuffix(rest, l.Suffix)
+}
+
+// hasSameKeys reports whether both lines have the same prefix and suffix.
+func (l *Line) hasSameKeys(other Line) bool {
+	return l.Prefix == other.Prefix && l.Suffix == other.Suffix
 }
 
 // overrides reports whether l is more specific than other, which may be nil. Both must match one key.

@@ -28,20 +28,43 @@ var ErrTooLarge error = Violate(RuleDocument, "", "the document is too large; th
 
 // Parse decodes and validates a document of rules. It returns a *Violation for any other text.
 func Parse(text []byte) (*Book, error) {
+	b := new(Book)
+	if err := decode(text, b); err != nil {
+		return nil, err
+	}
+	return b, nil
+}
+
+// A Request is a document as an admin sends it. Only its Book is stored.
+type Request struct {
+	Book
+	// PartialPrefix confirms the prefixes of the new lines; see Book.CheckNewLines.
+	PartialPrefix bool `json:"partial_prefix"`
+}
+
+// ParseRequest is like Parse for a Request.
+func ParseRequest(text []byte) (*Request, error) {
+	r := new(Request)
+	if err := decode(text, r); err != nil {
+		return nil, err
+	}
+	return r, nil
+}
+
+func decode(text []byte, document interface{ validate() *Violation }) error {
 	if len(text) > MaxDocumentBytes {
-		return nil, ErrTooLarge
+		return ErrTooLarge
 	}
 
 	// A misspelled or repeated field would silently leave an account without its bound.
-	b := new(Book)
-	if err := json.Unmarshal(text, b, json.RejectUnknownMembers(true)); err != nil {
-		return nil, Violate(RuleDocument, "", "%s", explainJSON(err))
+	if err := json.Unmarshal(text, document, json.RejectUnknownMembers(true)); err != nil {
+		return Violate(RuleDocument, "", "%s", explainJSON(err))
 	}
 
-	if v := b.validate(); v != nil {
-		return nil, v
+	if v := document.validate(); v != nil {
+		return v
 	}
-	return b, nil
+	return nil
 }
 
 // explainJSON describes an error of the decoder without the names of Go's types.
@@ -141,7 +164,7 @@ func (b *Book) checkAgainstEarlierLines(i int) *Violation {
 	line := &b.Lines[i]
 	for j := range b.Lines[:i] {
 		earlier := &b.Lines[j]
-		if earlier.Prefix == line.Prefix && earlier.Suffix == line.Suffix {
+		if line.hasSameKeys(*earlier) {
 			return Violate(RuleDocument, line.Prefix, "lines %d and %d have the same prefix and suffix; join them", j+1, i+1)
 		}
 

@@ -24,25 +24,33 @@ func (b *Book) CheckRecord(key string, r, reservation *transfer.Record) *Violati
 		return nil // It moves nothing.
 	}
 
-	// The first adds of a hold have the form that package transfer prescribes.
-	ordinary := r.Adds
-	switch {
-	case r.IsReservation():
-		ordinary = r.Adds[:1]
-	case r.IsClosing():
+	if r.IsClosing() {
 		if v := checkClosing(key, r, reservation); v != nil {
 			return v
 		}
-		// Returned money is exempt from the payer's maximum, which could otherwise strand it.
-		ordinary = r.Payments()
 	}
 
-	for i := range ordinary {
-		if v := b.checkAdd(&ordinary[i]); v != nil {
+	for _, add := range chosenAdds(r) {
+		if v := b.checkAdd(&add); v != nil {
 			return v
 		}
 	}
 	return b.checkSums(key, r.Adds)
+}
+
+// chosenAdds returns the applied adds of r that its caller has chosen. The other adds of a hold have the form
+// that package transfer prescribes.
+func chosenAdds(r *transfer.Record) []transfer.Add {
+	switch {
+	case r.Outcome == transfer.Declined:
+		return nil
+	case r.IsReservation():
+		return r.Adds[:1]
+	case r.IsClosing():
+		// Returned money is exempt from the rules of its account, which could otherwise strand it.
+		return r.Payments()
+	}
+	return r.Adds
 }
 
 // ReservationKey returns the key of the reservation that a closing under key belongs to.

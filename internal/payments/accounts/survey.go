@@ -35,7 +35,7 @@ func (s *Survey) Prefixes() []string {
 	if s.Earlier != nil {
 		return s.Book.Prefixes()
 	}
-	return append(s.Book.Prefixes(), s.Book.Records)
+	return s.Book.AllPrefixes()
 }
 
 // Visit returns a *Violation if a live key cannot be the book's.

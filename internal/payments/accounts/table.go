@@ -39,7 +39,7 @@ func newTable(revision uint64, books []*Book, dropped []string) (*Table, error) 
 	t := &Table{revision: revision, books: books, dropped: dropped}
 	slices.SortFunc(t.books, func(a, b *Book) int { return cmp.Compare(a.Records, b.Records) })
 	for _, b := range t.books {
-		for _, prefix := range append(b.Prefixes(), b.Records) {
+		for _, prefix := range b.AllPrefixes() {
 			t.prefixes = append(t.prefixes, governing{prefix, b})
 		}
 	}

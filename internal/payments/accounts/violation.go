@@ -12,6 +12,7 @@ const (
 	RuleRecordAdds    Rule = "record_adds"    // a record is followed by its data and exactly its adds
 	RuleRecordOnce    Rule = "record_once"    // a record is never replaced
 	RuleUnit          Rule = "unit"           // every add is to an account of the book that has a unit
+	RuleAccountName   Rule = "account_name"   // a new account does not end in a blank or a control character
 	RuleBalanced      Rule = "balanced"       // the adds sum to 0 in each unit
 	RuleMinimum       Rule = "minimum"        // a debit states its account's minimum
 	RuleMaximum       Rule = "maximum"        // a credit states its account's maximum

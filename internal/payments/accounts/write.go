@@ -3,6 +3,7 @@ package accounts
 import (
 	"bytes"
 
+	"github.com/scribe-ledger/scribe/internal/base/keyprefix"
 	"github.com/scribe-ledger/scribe/internal/payments/integer"
 	"github.com/scribe-ledger/scribe/internal/payments/transfer"
 )
@@ -14,6 +15,9 @@ type Write struct {
 	// FindRecord returns the live record under a key, or nil if there is none. It is called for each closing
 	// whose reservation is not among Ops. A reservation never changes, so any state that has it will do.
 	FindRecord func(key string) (*transfer.Record, error)
+	// HasAccount reports whether a key is live. It is called only for a key that a new account cannot have. It
+	// is nil in the check of stored entries, which may be older than that rule.
+	HasAccount func(key string) (bool, error)
 }
 
 // An Op is a put, a delete or an add.
@@ -56,7 +60,7 @@ func (d Demand) Violation(key string) *Violation {
 }
 
 // CheckWrite returns the conditions that the node must add to w. It returns a *Violation if w breaks a
-// rule whatever the state of its keys, and otherwise only an error of w.FindRecord.
+// rule whatever the state of its keys, and otherwise only an error of w.FindRecord or w.HasAccount.
 func (t *Table) CheckWrite(w Write) ([]Demand, error) {
 	c := writeCheck{Write: w}
 	for c.next < len(w.Ops) {
@@ -108,7 +112,10 @@ func (c *writeCheck) checkOp(b *Book, i int) (*Violation, error) {
 		c.demands = append(c.demands, Demand{i, ZeroBalance})
 		return nil, nil
 	case op.Add != nil && op.Add.Amount == "0":
-		return b.checkAdd(op.Add), nil
+		if v := b.checkAdd(op.Add); v != nil {
+			return v, nil
+		}
+		return c.checkNewAccounts(*op.Add)
 	}
 	return Violate(RuleTransfersOnly, op.Key, "this account changes only through a transfer whose record is under %q", b.Records), nil
 }
@@ -130,6 +137,17 @@ func ParseHoldRecord(contentType string, value []byte) *transfer.Record {
 		return nil
 	}
 	return r
+}
+
+// CountVoidOps returns the number of ops of the void that starts with a put of this value, or 0 for any other
+// value. In a batch, CheckWrite accepts that put only if those ops are its record and the adds that return the
+// held money. A void with a subject is not counted, because it also stores personal data.
+func CountVoidOps(contentType string, value []byte) int {
+	r := ParseHoldRecord(contentType, value)
+	if r == nil || r.Hold.Action != transfer.Void || r.HasSubject {
+		return 0
+	}
+	return 1 + len(r.Adds)
 }
 
 // checkTransfer checks the record in op i, and consumes its data and its adds.
@@ -166,7 +184,34 @@ func (c *writeCheck) checkTransfer(b *Book, i int) (*Violation, error) {
 	if v := c.consumeData(key, r, kind); v != nil {
 		return v, nil
 	}
-	return c.consumeAdds(key, r), nil
+	if v := c.consumeAdds(key, r); v != nil {
+		return v, nil
+	}
+	return c.checkNewAccounts(chosenAdds(r)...)
+}
+
+// checkNewAccounts rejects an add that would create an account with an invisible last character. Such an
+// account looks like another one, but escapes the lines with that account's suffix. An existing account
+// keeps working, so that its money can be moved.
+func (c *writeCheck) checkNewAccounts(adds ...transfer.Add) (*Violation, error) {
+	if c.HasAccount == nil {
+		return nil, nil
+	}
+
+	for _, add := range adds {
+		if add.IfExists || !keyprefix.EndsInvisibly(add.Key) {
+			continue
+		}
+
+		exists, err := c.HasAccount(add.Key)
+		if err != nil {
+			return nil, err
+		}
+		if !exists {
+			return Violate(RuleAccountName, add.Key, "a new account cannot end in a blank or a control character; remove it"), nil
+		}
+	}
+	return nil, nil
 }
 
 func parseRecord(b *Book, op *Op) (*transfer.Record, *Violation) {
