@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"github.com/scribe-ledger/scribe/internal/payments/accounts"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/ledger"
 )
@@ -46,16 +47,45 @@ func (az *authorization) newestKeys() *access.Table {
 	return keys
 }
 
-// checkOpen rejects a put under the prefixes of a closed tenant. If the caller is limited to open
-// tenants, it rejects every operation that is not under the prefixes of an open tenant.
-func (az *authorization) checkOpen(op *ledger.WriteOp, barrier *sharedBarrier) error {
-	isLimited := az.principal != nil && az.principal.OpenTenants
-	if isLimited {
-		if err := az.checkHasTenant(op.Key, barrier); err != nil {
+// checkOpsOpen calls checkOpen for the ops of cmd. A void of a hold also passes under a closed tenant, because
+// the payer's money would otherwise stay held permanently.
+func (az *authorization) checkOpsOpen(cmd *ledger.Command) error {
+	if cmd.IgnoresErasures {
+		return nil // A reconciled write predates the closing.
+	}
+
+	voidEnd := 0 // the index after the last op of the latest void
+	for i := range cmd.Ops {
+		op := &cmd.Ops[i]
+		// Only in a batch do the rules of books keep other ops from posing as the adds of a void.
+		if cmd.IsBatch && i >= voidEnd {
+			voidEnd = i + accounts.CountVoidOps(op.ContentType, op.Value)
+		}
+
+		var err error
+		if i < voidEnd {
+			err = az.checkHasTenant(op.Key, &az.barrier)
+		} else {
+			err = az.checkOpen(op, &az.barrier)
+		}
+		if err != nil {
 			return err
 		}
 	}
-	if !isLimited && !op.IsPut() {
+	return nil
+}
+
+func (az *authorization) isLimitedToOpenTenants() bool {
+	return az.principal != nil && az.principal.OpenTenants
+}
+
+// checkOpen rejects a put under the prefixes of a closed tenant. If the caller is limited to open
+// tenants, it rejects every operation that is not under the prefixes of an open tenant.
+func (az *authorization) checkOpen(op *ledger.WriteOp, barrier *sharedBarrier) error {
+	if err := az.checkHasTenant(op.Key, barrier); err != nil {
+		return err
+	}
+	if !az.isLimitedToOpenTenants() && !op.IsPut() {
 		return nil
 	}
 	if keys := az.newestKeys(); keys.IsClosed(op.Key) {
@@ -64,9 +94,9 @@ func (az *authorization) checkOpen(op *ledger.WriteOp, barrier *sharedBarrier) e
 	return nil
 }
 
-// checkHasTenant returns an error unless key belongs to a tenant.
+// checkHasTenant returns an error if the caller is limited to open tenants, and key belongs to no tenant.
 func (az *authorization) checkHasTenant(key []byte, barrier *sharedBarrier) error {
-	if az.newestKeys().TenantOf(key) != "" {
+	if !az.isLimitedToOpenTenants() || az.newestKeys().TenantOf(key) != "" {
 		return nil
 	}
 	// Another node may just have created the tenant, and clients do not retry a 403.

@@ -291,10 +291,8 @@ func (h kvHandler) commitCommand(c *call, cmd *ledger.Command) (ledger.Receipt, 
 
 // completeCommand sets the fields of cmd that depend on the caller and on the headers of ri.
 func (h kvHandler) completeCommand(c *call, ri *requestInfo, cmd *ledger.Command) (err error) {
-	for i := 0; i < len(cmd.Ops) && !cmd.IgnoresErasures; i++ { // A reconciled write predates the closing.
-		if err := c.auth.checkOpen(&cmd.Ops[i], &c.auth.barrier); err != nil {
-			return err
-		}
+	if err := c.auth.checkOpsOpen(cmd); err != nil {
+		return err
 	}
 	if err := c.auth.restrictOps(cmd.Ops); err != nil {
 		return err

@@ -67,7 +67,7 @@ func (x *Expirer) Run(ctx context.Context) error {
 	return firstErr
 }
 
-// listBooks returns the records prefixes of the selected books in which a hold can be voided.
+// listBooks returns the records prefixes of the selected books.
 func (x *Expirer) listBooks(ctx context.Context) ([]string, error) {
 	list, err := x.client.Books(ctx)
 	if err != nil {
@@ -83,9 +83,7 @@ func (x *Expirer) listBooks(ctx context.Context) ([]string, error) {
 	if len(prefixes) == 0 {
 		return nil, ErrNoBook
 	}
-
-	// A closed tenant rejects every write, so its holds would fail every run.
-	return slices.DeleteFunc(prefixes, func(prefix string) bool { return slices.Contains(list.Closed, prefix) }), nil
+	return prefixes, nil
 }
 
 func (x *Expirer) runBook(ctx context.Context, prefix string) error {

@@ -108,7 +108,7 @@ func TestStateOfAnotherHistoryIsRebuilt(t *testing.T) {
 	}
 }
 
-func TestHoldsOfAClosedTenantAreLeftAlone(t *testing.T) {
+func TestHoldsOfAClosedTenantExpire(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := startBook(t, filepath.Join(t.TempDir(), "state"))
 		b.c = b.connectAs("admin")
@@ -126,7 +126,7 @@ func TestHoldsOfAClosedTenantAreLeftAlone(t *testing.T) {
 
 		b.reserve("t/1", time.Second)
 		time.Sleep(2 * time.Second)
-		b.run("t/1", 1)
+		b.run("acme/t/1 t/1", 1)
 	})
 }
 
