@@ -15,6 +15,9 @@ type AccountRules struct {
 	Accounts []AccountLine `json:"accounts"`
 	// SetBy is the access key that has declared this version. The ledger sets it.
 	SetBy string `json:"set_by,omitempty"`
+	// PartialPrefix confirms the prefix of a new line that would fail with CodeUnsafePrefix, such as
+	// accounts/bank, which also matches accounts/banksy. It is not stored.
+	PartialPrefix bool `json:"partial_prefix,omitempty"`
 }
 
 // An AccountLine states the unit or the bounds of the accounts whose keys have its prefix and its suffix.
@@ -51,7 +54,7 @@ func (c *Client) SetAccountRules(ctx context.Context, rules AccountRules) ([]Uni
 // A BookList describes the books whose records an access key may read.
 type BookList struct {
 	Rules []AccountRules `json:"books"`
-	// Closed has the records prefixes of those books whose tenant is closed, so that they never change again.
+	// Closed has the records prefixes of those books whose tenant is closed, so that only voids change them.
 	Closed []string `json:"closed"`
 	// Dropped has the records prefixes of the last 256 books that were dropped and not declared again.
 	Dropped []string `json:"dropped"`

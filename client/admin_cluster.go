@@ -39,6 +39,14 @@ type Status struct {
 	Checklist *Checklist `json:"checklist,omitempty"`
 	// whether values expire on time; nil if no tenant has a retention
 	Expiry *ExpiryStatus `json:"expiry,omitempty"`
+	// the books of which a tenant owns only a part
+	SplitBooks []SplitBook `json:"split_books,omitempty"`
+}
+
+// A SplitBook has some keys of a tenant, and some that are not that tenant's.
+type SplitBook struct {
+	Records string `json:"records"`
+	Tenant  string `json:"tenant"`
 }
 
 // An AbsentMember was excluded by a failover. It may hold writes that the cluster lacks.

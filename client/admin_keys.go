@@ -60,6 +60,9 @@ type NewAccessKey struct {
 	// ReservedPrefix applies to a ledger's first access key. Only the ledger itself can write under
 	// this prefix. The default is scribe/audit/.
 	ReservedPrefix string
+	// PartialPrefix confirms Prefixes that would fail with CodeUnsafePrefix, such as customers/4, which
+	// also covers customers/42/. A blank at an end is rejected even then.
+	PartialPrefix bool
 }
 
 // A RotatedKey is an access key that has received a new secret.
@@ -114,9 +117,10 @@ func (c *Client) AddKey(ctx context.Context, k NewAccessKey) (AccessKey, error) 
 	k.GeneratedSecret, k.NeedsRotation, k.AlsoSecret = "", false, false // not fields of the request
 	err = c.changeJSON(ctx, http.MethodPost, keysPath, struct {
 		AccessKey
-		Hash   *access.Hash `json:"secret_sha256,omitempty"`
-		Prefix string       `json:"reserved_prefix,omitempty"`
-	}{k.AccessKey, hash, k.ReservedPrefix}, &out)
+		Hash          *access.Hash `json:"secret_sha256,omitempty"`
+		Prefix        string       `json:"reserved_prefix,omitempty"`
+		PartialPrefix bool         `json:"partial_prefix,omitempty"`
+	}{k.AccessKey, hash, k.ReservedPrefix, k.PartialPrefix}, &out)
 	return out, err
 }
 

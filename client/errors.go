@@ -39,6 +39,7 @@ const (
 	CodeTenantConflict       Code = "tenant_conflict"
 	CodeTenantExists         Code = "tenant_exists"
 	CodeConfirmationRequired Code = "confirmation_required"
+	CodeUnsafePrefix         Code = "unsafe_prefix" // 400: correct the prefix, or confirm it with the option PartialPrefix
 	CodeExpiryBlocked        Code = "expiry_blocked"
 	CodeIndexNotFound        Code = "index_not_found"
 	CodeIndexBuilding        Code = "index_building" // 409; see Client.AwaitIndex

@@ -18,6 +18,9 @@ import (
 // EvidenceOptions selects the records of an evidence file: those of a key range and a period.
 type EvidenceOptions struct {
 	Prefix, Start, End string // all that are set apply; End is exclusive
+	// PartialPrefix confirms a selection that would fail with CodeUnsafePrefix: all keys, or a Prefix such as
+	// customers/4, which also selects customers/42/. It is not a part of a file's Claim.
+	PartialPrefix bool
 	// History selects every put and delete in the period. The default is each key's newest version
 	// in the period, unless that is a delete.
 	History  bool
@@ -124,7 +127,7 @@ func (c *Client) makeRangeEvidence(ctx context.Context, o *EvidenceOptions) (*Ev
 		return nil, err
 	}
 	began, written, writtenAt := c.now(), c.own.receiptSize(), c.own.receiptTime()
-	a, err := c.do(ctx, o.newCall(evidenceTarget(&want)))
+	a, err := c.do(ctx, o.newCall(evidenceTarget(&want, o.PartialPrefix)))
 	if err != nil {
 		return nil, err
 	}
@@ -224,13 +227,14 @@ func optionsOf(c *evidence.Claim) EvidenceOptions {
 	return o
 }
 
-func evidenceTarget(c *evidence.Claim) string {
+func evidenceTarget(c *evidence.Claim, partialPrefix bool) string {
 	from, to, asOf := c.Times()
 	var q query
 	q.addFlag("extract", c.IsExtract)
 	q.addFlag("neighbors", !c.IsExtract)
 	q.addFlag("history", c.History)
 	q.addFlag("values", c.Values)
+	q.addFlag("partial_prefix", partialPrefix)
 	q.addIfSet("prefix", c.Prefix, "start", c.Start, "end", c.End, "from_time", from, "to_time", to, "as_of_time", asOf)
 	return "/v1/proof/evidence" + q.String()
 }

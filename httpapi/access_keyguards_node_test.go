@@ -24,7 +24,7 @@ func TestRequestCanKeepATenantFromGainingAPrefix(t *testing.T) {
 	root.as("part", "reader", `,"tenant":"acme","prefixes":["acme/a/"]`)
 
 	root.want(409, add+`"tenant":"acme","prefixes":["acme/","pay/"]}`).has("confirmation_required", "pay/").lacks("acme/")
-	root.want(409, add+`"tenant":"acme","prefixes":["ac"]}`).has("confirmation_required")
+	root.want(409, add+`"tenant":"acme","prefixes":["ac"],"partial_prefix":true}`).has("confirmation_required")
 	root.want(409, add+`"tenant":"org"}`).has("confirmation_required", "org/") // the default prefix
 	root.want(400, add+`"tenant":"acme","prefixes":["o/"]}`).has("overlaps")
 	root.want(200, "GET /v1/admin/tenants/acme").has(`"prefixes":["acme/"]`)

@@ -5,7 +5,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	"unicode"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/server/request"
@@ -19,6 +18,7 @@ type keyRequest struct {
 	hash     *access.Hash  // hash of a client-generated secret; nil if the server generates one
 
 	mayExtendTenant bool // an existing tenant may gain the key's prefixes
+	partialPrefix   bool // the caller confirms the prefixes
 }
 
 // maxKeyBody is large enough for the maximum number of prefixes, with every byte escaped.
@@ -92,6 +92,8 @@ func (r *keyRequest) decodeField(s *request.Scanner, name string, create bool) (
 			}
 			return r.addPrefix(prefix)
 		})
+	case name == "partial_prefix":
+		r.partialPrefix, err = s.Boolean()
 	case name == "expires":
 		if s.Null() {
 			return true, nil
@@ -126,16 +128,10 @@ func (r *keyRequest) decodeField(s *request.Scanner, name string, create bool) (
 	return true, err
 }
 
-// addPrefix adds a prefix to the requested access key or tenant. Key.Validate must accept blanks,
-// because it also decides whether a stored access key works.
+// addPrefix adds a prefix to the requested access key or tenant.
 func (r *keyRequest) addPrefix(prefix string) error {
 	if len(r.key.Prefixes) == access.MaxPrefixes {
 		return badRequest(fmt.Sprintf("a tenant or an access key can be given at most %d prefixes", access.MaxPrefixes))
-	}
-	isBlank := func(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Cf, r) } // such as a zero-width space
-	if strings.TrimFunc(prefix, isBlank) != prefix {
-		return badRequest(fmt.Sprintf("the prefix %.80q begins or ends with a blank, so it covers only keys with that blank; remove it",
-			access.Redact(prefix)))
 	}
 
 	r.key.Prefixes = append(r.key.Prefixes, prefix)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/keyprefix"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/server/privacy"
 )
@@ -108,8 +109,14 @@ func (h keysHandler) addKey(c *call) error {
 
 		// An invalid access key is rejected first, so that a confirmation is not asked in vain.
 		change, err := keys.Add(k, req.reserved, c.auth.clusterTime())
-		if err != nil || req.mayExtendTenant {
+		if err != nil {
 			return change, err
+		}
+		if err := h.checkNewPrefixes(keys, k.Tenant, k.Prefixes, req.partialPrefix); err != nil {
+			return change, err
+		}
+		if req.mayExtendTenant {
+			return change, nil
 		}
 		return change, checkTenantGainsNothing(keys, &k)
 	})
@@ -220,7 +227,7 @@ func (h keysHandler) changeKeys(c *call, change func(*access.Table) (access.Chan
 // keyProblem converts an error from an access key change to a problem.
 func keyProblem(err error) error {
 	switch {
-	case err == nil, errors.Is(err, errAlreadyApplied), errors.As(err, new(*problem)):
+	case err == nil, errors.Is(err, errAlreadyApplied), errors.As(err, new(*problem)), errors.As(err, new(*keyprefix.Error)):
 		return err
 	case errors.Is(err, access.ErrNoTenant):
 		return &problem{status: http.StatusNotFound, code: codeTenantUnknown, detail: err.Error()}

@@ -64,12 +64,12 @@ func (h accountsHandler) setBook(c *call) error {
 	if err != nil {
 		return err
 	}
-	book, err := accounts.Parse(body)
+	r, err := accounts.ParseRequest(body)
 	if err != nil {
 		return err
 	}
 
-	found, err := h.changeBook(c, book.Records, book)
+	found, err := h.changeBook(c, bookplan.Change{Records: r.Records, Book: &r.Book, PartialPrefix: r.PartialPrefix})
 	if err != nil {
 		return err
 	}
@@ -81,7 +81,7 @@ func (h accountsHandler) setBook(c *call) error {
 	return c.resp.encodeJSON(http.StatusOK, struct {
 		Records string      `json:"records"`
 		Totals  []totalJSON `json:"totals"`
-	}{book.Records, totals})
+	}{r.Records, totals})
 }
 
 // dropBook serves DELETE /v1/accounts.
@@ -98,7 +98,7 @@ func (h accountsHandler) dropBook(c *call) error {
 		return badRequest("records must be the records prefix of the book to drop")
 	}
 
-	_, err = h.changeBook(c, records, nil)
+	_, err = h.changeBook(c, bookplan.Change{Records: records})
 	if errors.Is(err, bookplan.ErrNotFound) {
 		return &problem{status: http.StatusNotFound, code: codeBookNotFound, detail: err.Error() + "; see scribe accounts show"}
 	}
@@ -110,8 +110,8 @@ func (h accountsHandler) dropBook(c *call) error {
 	}{records})
 }
 
-func (h accountsHandler) changeBook(c *call, records string, book *accounts.Book) ([]accounts.Total, error) {
-	c.auth.subject = records
+func (h accountsHandler) changeBook(c *call, change bookplan.Change) ([]accounts.Total, error) {
+	c.auth.subject = change.Records
 	if err := c.auth.reauthorize(); err != nil {
 		return nil, err
 	}
@@ -119,7 +119,8 @@ func (h accountsHandler) changeBook(c *call, records string, book *accounts.Book
 	c.req.beginWait()
 	ctx, cancel := context.WithTimeout(c.req.withOrigin(c.req.Context()), maxSurveyTime)
 	defer cancel()
-	return h.backend.Member.Books.ChangeBook(ctx, bookplan.Change{Principal: c.auth.principalName(), Records: records, Book: book})
+	change.Principal = c.auth.principalName()
+	return h.backend.Member.Books.ChangeBook(ctx, change)
 }
 
 // violationProblem returns the problem of a broken rule. A document that is invalid by itself is a bad request.

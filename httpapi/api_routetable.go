@@ -142,7 +142,7 @@ func (h proofHandler) routes() []routeSpec {
 		// Values require ReadStored. Evidence that is not an extract requires InspectNeighbors.
 		{pattern: "GET /v1/proof/evidence", class: classEvidence, handler: on(proofHandler.proveEvidence),
 			needs: anyOf(access.Inspect), homeName: "evidence",
-			params: paramNames("extract neighbors total prefix start end history values as_of_time from_time to_time")},
+			params: paramNames("extract neighbors total prefix partial_prefix start end history values as_of_time from_time to_time")},
 		// Rows reveal values.
 		{pattern: "GET /v1/proof/index/:name", class: classRangeProof, handler: on(proofHandler.proveIndex),
 			needs: anyOf(access.ReadStored),

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/keyprefix"
 	"github.com/scribe-ledger/scribe/internal/cluster/clock"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/evidence"
@@ -64,6 +65,9 @@ func (h proofHandler) proveEvidence(c *call) error {
 	if r.claim.Values && !c.auth.canReadValues() {
 		return forbidden("your access key cannot read values; request evidence without values")
 	}
+	if err := r.checkPrefix(&q); err != nil {
+		return err
+	}
 	if err := c.read.awaitConsistency(&q); err != nil {
 		return err
 	}
@@ -95,6 +99,21 @@ func (r *evidenceRequest) checkNeighbors(q *query) error {
 			"adjacent keys; a client of 0.9.0 or older must be upgraded to ask for neighbors")
 	}
 	return nil
+}
+
+// checkPrefix returns an error if the file would probably have other keys than the caller means to give
+// away, unless the request confirms its prefix.
+func (r *evidenceRequest) checkPrefix(q *query) error {
+	isConfirmed, err := q.getBool("partial_prefix")
+	if err != nil {
+		return err
+	}
+
+	selectsAll := r.claim.Prefix == "" && r.claim.Start == "" && r.claim.End == ""
+	if selectsAll && !isConfirmed {
+		return &keyprefix.Error{Detail: "an empty prefix, as after an unset variable, puts all keys into the file; give it a value", CanConfirm: true}
+	}
+	return keyprefix.Check(r.claim.Prefix, keyprefix.Selection, isConfirmed)
 }
 
 // send builds and sends the document.

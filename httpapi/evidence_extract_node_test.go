@@ -54,7 +54,7 @@ func TestEvidenceShowsNoOtherCustomer(t *testing.T) {
 		other, err := c.node.Ledger().Get([]byte("t/rivalbank"), ledger.Selector{})
 		testkit.NoError(t, err)
 		valueHash, leafHash := other.Sum(), ledger.WithLeaf(other).Leaf
-		o := client.EvidenceOptions{Prefix: "t/own", History: true, Display: &client.EvidenceDisplay{Totals: []string{"n"}}}
+		o := client.EvidenceOptions{Prefix: "t/own", PartialPrefix: true, History: true, Display: &client.EvidenceDisplay{Totals: []string{"n"}}}
 		if round%2 == 1 {
 			o.Prefix, o.Query = "", &client.IndexQuery{Index: "i", Eq: []string{"own"}}
 		}
@@ -113,7 +113,7 @@ func TestTenantQueriesASharedIndex(t *testing.T) {
 	c.want(200, "DELETE /v1/kv/t/own/2")
 	c.want(201, "PUT /v1/kv/t/own/"+strings.Repeat("k", 3000)+` {"customer":42,"n":3.5}`+strings.Repeat(" ", 40<<10))
 	keys, root := c.verifiers(), c.as("root", "admin", "")
-	tenant, narrow := root.as("tenant", "reader", `,"prefixes":["t/own/","u/"]`), root.as("narrow", "reader", `,"prefixes":["t/own/1"]`)
+	tenant, narrow := root.as("tenant", "reader", `,"prefixes":["t/own/","u/"]`), root.as("narrow", "reader", `,"prefixes":["t/own/1"],"partial_prefix":true`)
 	tap := &queryTap{node: c}
 	plain, verifying := c.connect(client.Options{Key: tenant.secret}, tap), c.connect(client.Options{Key: tenant.secret, Verifiers: keys}, tap)
 	answer := func(via *client.Client, o client.QueryOptions) (string, error) {

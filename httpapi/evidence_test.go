@@ -78,6 +78,7 @@ func (x *ledgerFixture) drawEvidenceOptions(t *rapid.T) (o client.EvidenceOption
 			o.End = ""
 		}
 	}
+	o.PartialPrefix = true
 	o.Neighbors = true // the fixture records no extracts
 	o.History, o.NoValues = rapid.Bool().Draw(t, "history"), rapid.Bool().Draw(t, "no values")
 	times := rapid.Custom(func(t *rapid.T) int64 {
@@ -140,7 +141,7 @@ func TestEvidenceOmitsWhatItDoesNotNeed(t *testing.T) {
 	for i := range 200 {
 		x.writeKey("hot", tlog.OpPut, fmt.Sprint(i))
 	}
-	o := client.EvidenceOptions{Neighbors: true, Prefix: "hot", History: true, FromTime: time.UnixMicro(x.all[100].Time), ToTime: time.UnixMicro(x.all[103].Time)}
+	o := client.EvidenceOptions{Neighbors: true, Prefix: "hot", PartialPrefix: true, History: true, FromTime: time.UnixMicro(x.all[100].Time), ToTime: time.UnixMicro(x.all[103].Time)}
 	c := x.evidenceClient(nil)
 	for _, appended := range []int{1, 0} { // the first request records a bound
 		x.writeKey("new neighbor", tlog.OpPut, "")
@@ -160,7 +161,7 @@ func TestEvidenceAnswersTheRequest(t *testing.T) {
 	x := newLedgerFixture(t)
 	x.recordsTrees = true
 	x.writeKey("a/1", tlog.OpPut, "1")
-	x.get("/v1/proof/evidence?neighbors=1")
+	x.get("/v1/proof/evidence?neighbors=1&prefix=a/")
 	x.writeKey("a/2", tlog.OpPut, "2")
 	const first = "1970-01-01T00:00:00.001000Z"
 	o := client.EvidenceOptions{Neighbors: true, Prefix: "a/", History: true, ToTime: time.Unix(3600, 0)}
@@ -201,7 +202,7 @@ func TestEvidenceRejectsRequests(t *testing.T) {
 		"from_time=" + early:                         "422 has not begun yet; the latest provable time is 1970",
 	} {
 		status, detail, _ := strings.Cut(want, " ")
-		if p := doRequest(x.api, "GET /v1/proof/evidence?neighbors=1&"+query, ""); fmt.Sprint(p.status) != status || !strings.Contains(p.body, detail) {
+		if p := doRequest(x.api, "GET /v1/proof/evidence?neighbors=1&partial_prefix=1&"+query, ""); fmt.Sprint(p.status) != status || !strings.Contains(p.body, detail) {
 			t.Errorf("%s: %d %s, want %s", query, p.status, p.body, want)
 		}
 	}
@@ -228,7 +229,7 @@ func TestEvidenceLimits(t *testing.T) {
 		"prefix=large/1&values=1": "",
 		"prefix=large/2&values=1": "omit the values",
 	} {
-		p := doRequest(x.api, "GET /v1/proof/evidence?neighbors=1&"+query, "")
+		p := doRequest(x.api, "GET /v1/proof/evidence?neighbors=1&partial_prefix=1&"+query, "")
 		_, err := client.CheckEvidence([]byte(p.body), x.key.Verifier())
 		if want == "" && err != nil || want != "" && (p.status != 422 || !strings.Contains(p.body, want)) {
 			t.Errorf("%s: %d %.300s, %v; want %q", query, p.status, p.body, err, want)

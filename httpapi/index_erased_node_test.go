@@ -105,7 +105,7 @@ func TestClearFieldsOutliveErasure(t *testing.T) {
 	a.wantAnswer(customer, "t/1", 2, true)
 	a.wantAnswer(client.QueryOptions{Eq: []string{"43", "7777"}}, "t/3", 2, true)
 	c.want(409, `POST /v1/admin/indexes {"name":"i","rebuild":true,"clear":["customer"]}`).has("none can be removed")
-	c.as("root", "admin", "").as("tenant", "reader", `,"prefixes":["t/1","t/2"]`).want(200, "GET /v1/index/i?eq=42").
+	c.as("root", "admin", "").as("tenant", "reader", `,"prefixes":["t/1","t/2"],"partial_prefix":true`).want(200, "GET /v1/index/i?eq=42").
 		hasHeader("X-Scribe-Uncovered", "1").has(`"complete":false`)
 }
 
@@ -145,7 +145,7 @@ func TestUncoveredDocumentsAreCountedUpToALimit(t *testing.T) {
 	c.want(200, "DELETE "+long+"b")
 	a.wantAnswer(customer, "", 0, true)
 	c.want(201, "PUT "+long+"a {}")
-	c.as("root", "admin", "").as("tenant", "reader", `,"prefixes":["t/1"]`).want(200, "GET /v1/index/i?eq=42").has(`"complete":true`)
+	c.as("root", "admin", "").as("tenant", "reader", `,"prefixes":["t/1"],"partial_prefix":true`).want(200, "GET /v1/index/i?eq=42").has(`"complete":true`)
 }
 
 func TestSupplementRowsHaveTheirOwnAllowance(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/scribe-ledger/scribe/internal/base/keyprefix"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
@@ -79,7 +80,7 @@ func readIndexRequest(c *call) (d indexRequest, err error) {
 	if err != nil {
 		return d, badRequest(access.Redact(err.Error()))
 	}
-	return d, nil
+	return d, keyprefix.Check(d.Prefix, keyprefix.Index, false)
 }
 
 func scanIndexPrefix(s *request.Scanner, isBase64 bool) (string, error) {

@@ -152,5 +152,5 @@ func TestUncoveredDocumentsAreListedAndCounted(t *testing.T) {
 		}
 	}
 	admin.want(400, "GET /v1/index/i?uncovered=1&reverse=1")
-	admin.as("narrow", "reader", `,"prefixes":["t/c"]`).want(200, "GET /v1/index/i?eq=5&to=9&uncovered=1").has("t/clear").lacks("t/several")
+	admin.as("narrow", "reader", `,"prefixes":["t/c"],"partial_prefix":true`).want(200, "GET /v1/index/i?eq=5&to=9&uncovered=1").has("t/clear").lacks("t/several")
 }

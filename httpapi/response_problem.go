@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/keyprefix"
 	"github.com/scribe-ledger/scribe/internal/payments/accounts"
 	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 	"github.com/scribe-ledger/scribe/internal/server/request"
@@ -79,6 +80,7 @@ const (
 	codeTenantConflict    = "tenant_conflict"
 	codeTenantExists      = "tenant_exists"
 	codeUnconfirmed       = "confirmation_required"
+	codeUnsafePrefix      = "unsafe_prefix"
 	codeExpiryBlocked     = "expiry_blocked"
 	codeSigningConflict   = "signing_key_conflict"
 	codeNoSigner          = "no_signer"
@@ -185,12 +187,15 @@ func classifyError(err error, write bool) *problem {
 		invalid     *request.Error
 		corrupt     *vfs.CorruptError
 		violation   *accounts.Violation
+		unsafe      *keyprefix.Error
 	)
 	switch {
 	case errors.As(err, &p):
 		return p
 	case errors.As(err, &violation):
 		return violationProblem(violation)
+	case errors.As(err, &unsafe):
+		return prefixProblem(err, unsafe)
 	case errors.As(err, &notFound):
 		p = &problem{status: http.StatusNotFound, code: codeKeyNotFound, detail: "the key was never written"}
 		if notFound.Tombstone {
@@ -427,6 +432,8 @@ func (p *problem) title() string {
 		return "A tenant already has this name"
 	case codeUnconfirmed:
 		return "The change must be confirmed"
+	case codeUnsafePrefix:
+		return "The prefix probably selects the wrong keys"
 	case codeExpiryBlocked:
 		return "Values cannot expire now"
 	case codeTenantConflict:

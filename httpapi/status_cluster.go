@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/bookplan"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
@@ -83,10 +84,27 @@ func (h clusterHandler) getStatus(c *call) error {
 		Stores       []nodeapi.StoreOwner  `json:"stores,omitempty"`
 		Checklist    *nodeapi.Checklist    `json:"checklist,omitempty"`
 		Expiry       *nodeapi.ExpiryStatus `json:"expiry,omitempty"`
+		SplitBooks   []nodeapi.SplitBook   `json:"split_books,omitempty"`
 	}{s.NodeID, s.ClusterID, health.Status, health.Detail, health.Code, s.Role, s.Leader, s.Term, s.CommitIndex,
 		s.AppliedIndex, s.FirstIndex, s.LastIndex,
 		s.TreeSize, s.Root.String(), s.Level, upgradeOf(s.Upgrade), s.Regions, membersJSON(s.Members), absentMembers(&s, time.Now()),
-		s.Stores, s.Checklist, s.Expiry})
+		s.Stores, s.Checklist, s.Expiry, h.findSplitBooks()})
+}
+
+// findSplitBooks returns the books that a tenant cuts through, or nil while the node is closed.
+func (h clusterHandler) findSplitBooks() []nodeapi.SplitBook {
+	keys, err := h.backend.Keys.Access()
+	if err != nil || h.backend.Closed != nil || !keys.HasTenants() {
+		return nil
+	}
+
+	var split []nodeapi.SplitBook
+	for _, book := range h.backend.Reads.Books().Books() {
+		if tenant, isFound := bookplan.FindCuttingTenant(keys, book); isFound {
+			split = append(split, nodeapi.SplitBook{Records: book.Records, Tenant: tenant})
+		}
+	}
+	return split
 }
 
 // getMembers serves /cluster/members.

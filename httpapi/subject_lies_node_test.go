@@ -113,7 +113,9 @@ func readsOf(ctx context.Context, key string) map[string]func(*client.Client) er
 		"Entries": func(c *client.Client) error {
 			return errOf(describeList(c.Entries(ctx, client.EntriesOptions{Prefix: key}), 0))
 		},
-		"evidence": func(c *client.Client) error { return errOf(c.MakeEvidence(ctx, client.EvidenceOptions{Prefix: key})) },
+		"evidence": func(c *client.Client) error {
+			return errOf(c.MakeEvidence(ctx, client.EvidenceOptions{Prefix: key, PartialPrefix: true}))
+		},
 	}
 }
 

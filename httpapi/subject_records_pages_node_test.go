@@ -237,7 +237,7 @@ func TestPlaintextSearchReadsOnlyHistoriesWithPlaintext(t *testing.T) {
 	admin.adminByID(200, "erase", id)
 	direct := shop.http.Transport
 	shop.wantPlaintext(direct, id, mixedPlaintext, routeCounts{"records": 1, "answer": 3})
-	narrow := admin.as("narrow", "reader", `,"tenant":"shop","prefixes":["shop/p"]`)
+	narrow := admin.as("narrow", "reader", `,"tenant":"shop","prefixes":["shop/p"],"partial_prefix":true`)
 	narrow.wantPlaintext(direct, id, "shop/pbda ", routeCounts{"records": 1, "answer": 1})
 	clinic := admin.as("clinic", "writer", `,"tenant":"clinic"`)
 	clinic.wantPlaintext(direct, id, "", routeCounts{"records": 1})

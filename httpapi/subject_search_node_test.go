@@ -114,7 +114,7 @@ func TestTenantReadsOneValueOfEachSubject(t *testing.T) {
 func TestTenantFindsSubjectsInAllKindsOfSegment(t *testing.T) {
 	var older olderSegments
 	admin := startNode(t, older.apply).as("root", "admin", "")
-	shop, clinic := admin.as("shop", "writer", `,"tenant":"shop","manage_subjects":true,"prefixes":["shop/old"]`), admin.addTenant("clinic")
+	shop, clinic := admin.as("shop", "writer", `,"tenant":"shop","manage_subjects":true,"prefixes":["shop/old"],"partial_prefix":true`), admin.addTenant("clinic")
 	old := shop.put("shop/old", "v", "old")
 	foreign := []string{clinic.put("clinic/old", "v", "old")}
 	older.seal(admin)

@@ -20,6 +20,8 @@ type tenantRequest struct {
 	tenant   *access.Tenant // its retention has only its months
 	ifAbsent bool           // every way in which the name can be taken has the code tenant_exists
 	existOK  bool           // a repetition succeeds
+
+	partialPrefix bool // the caller confirms the prefixes
 }
 
 // createTenant serves POST /v1/admin/tenants. A repetition by the same principal changes nothing.
@@ -69,7 +71,13 @@ func (h tenantHandler) createTenant(c *call) error {
 		}
 		asked.Retention = first
 		change, err := keys.CreateTenant(asked)
-		if err == nil && c.auth.isProvisioner() {
+		if err != nil {
+			return change, err
+		}
+		if err := h.keys.checkNewPrefixes(keys, asked.Name, asked.Prefixes, r.partialPrefix); err != nil {
+			return change, err
+		}
+		if c.auth.isProvisioner() {
 			err = h.checkUnused(keys, asked)
 		}
 		out = h.describeTenant(asked)
@@ -95,7 +103,7 @@ func readTenantRequest(c *call) (out tenantRequest, _ error) {
 	var months uint64
 	err = request.DecodeObject(body, func(s *request.Scanner, field string) (known bool, err error) {
 		switch field {
-		case "name", "prefixes":
+		case "name", "prefixes", "partial_prefix":
 			return r.decodeField(s, field, true)
 		case "if_absent":
 			out.ifAbsent, err = s.Boolean()
@@ -130,6 +138,7 @@ func readTenantRequest(c *call) (out tenantRequest, _ error) {
 
 	r.key.Tenant = r.key.Name
 	r.key.SetTenantDefaults()
+	out.partialPrefix = r.partialPrefix
 	out.tenant = &access.Tenant{
 		Name:       r.key.Name,
 		Prefixes:   r.key.Prefixes,

@@ -39,7 +39,7 @@ func TestProvisionerManagesOnlyItsOwnTenants(t *testing.T) {
 	for range 2 {
 		signup.want(201, `POST /v1/admin/tenants {"name":"acme","prefixes":["b/","a/"],"exist_ok":true}`).has(`"prefixes":["a/","b/"]`, `"created_by":"signup"`)
 	}
-	for _, body := range []string{`{"name":"deleted"}`, `{"name":"billing"}`, `{"name":"acme"}`, `{"name":"x","prefixes":["a"]}`, `{"name":"scribe"}`} {
+	for _, body := range []string{`{"name":"deleted"}`, `{"name":"billing"}`, `{"name":"acme"}`, `{"name":"x","prefixes":["a"],"partial_prefix":true}`, `{"name":"scribe"}`} {
 		signup.want(409, "POST /v1/admin/tenants "+body)
 	}
 	for _, body := range []string{`{}`, `{"name":"a/b"}`, `{"name":"x","prefixes":[""]}`, `{"name":"x","prefix":"x/"}`} {

@@ -244,7 +244,7 @@ func TestNamesakesStayWithinPrefixes(t *testing.T) {
 	for _, r := range []reply{find(shop, ann), find(shop, `"subject_id":"`+own+`"`), find(admin, ann+`,"tenant":"shop"`)} {
 		r.has(shared+`","count":2,`, `"key":"shop/0"`).lacks("clinic", "incomplete")
 	}
-	find(admin.as("part", "reader", `,"tenant":"shop","manage_subjects":true,"prefixes":["shop/1"]`), ann).has(none)
+	find(admin.as("part", "reader", `,"tenant":"shop","manage_subjects":true,"prefixes":["shop/1"],"partial_prefix":true`), ann).has(none)
 	find(admin, ann).has(own+`","tenant":"shop"`, foreign+`","tenant":"clinic"`)
 	find(admin, ann+`,"tenant":"gone"`).has("incomplete")
 	shop.want(404, `POST /v1/admin/subjects/describe {"namesakes":true,"subject_id":"`+foreign+`"}`)

@@ -112,6 +112,7 @@ func addScribeWriter(ctx context.Context, c *cluster, isTenant bool) (string, er
 	key := client.NewAccessKey{AccessKey: client.AccessKey{Name: "writer", Role: "writer"}, Secret: client.DrawSecret()}
 	if isTenant { // Every key starts with a hexadecimal digit.
 		key.Tenant, key.Prefixes = "tenant", strings.Split("0123456789abcdef", "")
+		key.PartialPrefix = true
 	}
 	_, err = admin.AddKey(ctx, key)
 	return key.Secret, err

@@ -69,6 +69,9 @@ type Status struct {
 // ExpiryStatus describes whether values expire on time.
 type ExpiryStatus = client.ExpiryStatus
 
+// A SplitBook is a book of which a tenant owns only a part.
+type SplitBook = client.SplitBook
+
 // A Checklist describes the latest restore or recovery, and the steps that remain.
 type Checklist = client.Checklist
 

@@ -12,7 +12,7 @@ import (
 
 func (f *fork) setRules(minimum string) {
 	_, err := f.user.SetAccountRules(f.Context(), client.AccountRules{Records: "t/",
-		Accounts: []client.AccountLine{{Prefix: "w/", Unit: "EUR", Min: minimum}, {Prefix: "w/bank", Min: "none"}}})
+		Accounts: []client.AccountLine{{Prefix: "w/", Unit: "EUR", Min: minimum}, {Prefix: "w/bank", Min: "none"}}, PartialPrefix: true})
 	f.must(err)
 }
 

@@ -296,7 +296,7 @@ func (g *goCall) statement() error {
 }
 
 func (g *goCall) evidence() error {
-	o := client.EvidenceOptions{Prefix: g.Prefix, History: g.History, AsOfTime: g.AsOfTime}
+	o := client.EvidenceOptions{Prefix: g.Prefix, PartialPrefix: true, History: g.History, AsOfTime: g.AsOfTime}
 	if g.Index != "" {
 		o.Query = &client.IndexQuery{Index: g.Index, Eq: []string{g.Eq}, AllowIncomplete: true}
 	}

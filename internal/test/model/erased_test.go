@@ -94,7 +94,7 @@ var routeQueries = map[string][]string{
 	"/v1/watch":              {"from=0&erasures=1", "from=0&stored=1&index_rows=1"},
 	"/v1/index/{name}":       {"history=1"},
 	"/v1/proof/latest/{key}": {"value=1"},
-	"/v1/proof/evidence":     {"prefix=t&values=1&neighbors=1", "prefix=t&values=1&history=1&neighbors=1"},
+	"/v1/proof/evidence":     {"prefix=t&partial_prefix=1&values=1&neighbors=1", "prefix=t&partial_prefix=1&values=1&history=1&neighbors=1"},
 	"/v1/proof/index/{name}": {"values=1&history=1&supplement=1"},
 }
 

@@ -95,6 +95,7 @@ func (w *world) makeEvidence(o client.EvidenceOptions) (file *client.EvidenceFil
 	if o.Query != nil {
 		o.Query.AllowIncomplete = true // The caller checks the coverage.
 	}
+	o.PartialPrefix = true
 	made, err := w.verifying.MakeEvidence(w.ctx, o)
 	w.must(err)
 	w.checkOffline(func(key string) error {

@@ -50,7 +50,7 @@ func (t *tenant) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func (w *world) addKey(name, role string, prefixes ...string) (secret string) {
-	key, err := w.plain.AddKey(w.ctx, client.NewAccessKey{AccessKey: client.AccessKey{Name: name, Role: role, Prefixes: prefixes}})
+	key, err := w.plain.AddKey(w.ctx, client.NewAccessKey{AccessKey: client.AccessKey{Name: name, Role: role, Prefixes: prefixes}, PartialPrefix: true})
 	w.must(err)
 	return key.GeneratedSecret
 }

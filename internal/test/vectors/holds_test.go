@@ -9,7 +9,7 @@ import (
 
 // holdsHeader declares the book and the calls of holds.json. holdBalances has their effects.
 const holdsHeader = `{
-"rules": {"records":"transfers/","accounts":[{"prefix":"wallets/","unit":"EUR","min":"0"},{"prefix":"wallets/bank","min":"none"}]},
+"rules": {"records":"transfers/","accounts":[{"prefix":"wallets/","unit":"EUR","min":"0"},{"prefix":"wallets/bank","min":"none"}],"partial_prefix":true},
 "opening": [{"key":"wallets/bank","amount":"-100"},{"key":"wallets/{n}/ann","amount":"100"}],
 "key": "transfers/{n}",
 "balances": ["wallets/{n}/ann","wallets/{n}/ann+held","wallets/{n}/shop"],
