@@ -17,7 +17,7 @@ func Diagnose(f Facts) Report {
 	for _, check := range []func(){
 		d.checkClusters, d.checkCopies, d.checkAddresses, d.checkLocal, d.checkAccess, d.checkNoResponse, d.checkDetails, d.checkMajority,
 		d.checkRegions, d.checkAbsent, d.checkMembers, d.checkSections, d.checkJobs, d.checkSettings,
-		d.checkKeyProbes, d.checkSteps, d.checkExpiry, d.checkUpgrade,
+		d.checkKeyProbes, d.checkSteps, d.checkExpiry, d.checkBooks, d.checkUpgrade,
 	} {
 		check()
 	}

@@ -107,6 +107,9 @@ func TestDiagnose(t *testing.T) {
 		}, "critical A full disk;warning A fail-over;failoverwarning A restore elsewhere;"},
 		{"a code of a newer version", func(f *Facts) { f.setStatus(3, "degraded", "new", "the disk is full") }, "warning Any other fault;"},
 		{"an upgrade waits", func(f *Facts) { f.Nodes[0].Status.Upgrade = &client.Upgrade{State: "unconfirmed"} }, "notice An upgrade is not finished;confirm"},
+		{"a tenant cuts through a book", func(f *Facts) {
+			f.Nodes[0].Status.SplitBooks = []client.SplitBook{{Records: "transfers/", Tenant: "acme"}}
+		}, "warning A tenant owns a part of a book;"},
 		{"a voter died while another was leaving", func(f *Facts) {
 			f.down(3)
 			f.leaderless(1, 2)

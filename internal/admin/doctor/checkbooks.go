@@ -1,0 +1,22 @@
+package doctor
+
+import (
+	"fmt"
+
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/cluster/runbook"
+)
+
+// checkBooks reports the books that a tenant cuts through. Closing that tenant would freeze a part of them.
+func (d *diagnosis) checkBooks() {
+	if d.best == nil {
+		return
+	}
+
+	for _, b := range d.best.Status.SplitBooks {
+		evidence := fmt.Sprintf("the tenant %s cuts through the book %s", humanize.Line(b.Tenant), humanize.Key(b.Records))
+		d.addFinding(Warning, runbook.SplitBook, "a tenant owns only a part of a book", evidence,
+			Step{"Compare the book's prefixes with the tenant's", "scribe accounts show" + d.bestEndpoint()},
+			Step{"Stop its writers, close its holds, drop the book, and declare a book for each owner", "scribe accounts drop RECORDS" + d.bestEndpoint()})
+	}
+}
