@@ -32,7 +32,8 @@ transfer that sums to 0 in each unit and states the bounds, also from an admin.`
 }
 
 func newAccountsSetCommand(run *runner, env *environment, out *printer) *cobra.Command {
-	return run.withClient(&cobra.Command{
+	var partialPrefix bool
+	cmd := &cobra.Command{
 		Use:   "set FILE | -",
 		Short: "Declare a book, or change its rules",
 		Long: `Set declares the book in FILE or standard input, which is a JSON object:
@@ -49,11 +50,15 @@ Every debit must state its minimum, so update the applications before you
 tighten a bound.`,
 		Example: `  scribe accounts set rules.json`,
 		Args:    cobra.ExactArgs(1),
-	}, func(ctx context.Context, c *client.Client, args []string) error {
+	}
+	addPartialPrefixFlag(cmd, &partialPrefix)
+	return run.withClient(cmd, func(ctx context.Context, c *client.Client, args []string) error {
 		rules, err := readAccountRules(env, args[0])
 		if err != nil {
 			return err
 		}
+
+		rules.PartialPrefix = rules.PartialPrefix || partialPrefix
 		totals, err := c.SetAccountRules(ctx, rules)
 		if err != nil {
 			return err
@@ -78,11 +83,12 @@ func readAccountRules(env *environment, name string) (rules client.AccountRules,
 		return rules, fmt.Errorf("cannot read %s: %w", name, err)
 	}
 
-	book, err := accounts.Parse(text)
+	request, err := accounts.ParseRequest(text)
 	if err != nil {
 		return rules, err
 	}
-	err = json.Unmarshal(book.Encode(), &rules)
+	rules.PartialPrefix = request.PartialPrefix
+	err = json.Unmarshal(request.Encode(), &rules)
 	return rules, err
 }
 

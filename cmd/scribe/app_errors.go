@@ -59,7 +59,7 @@ func (ep *exitPolicy) reportError(ctx context.Context, stderr io.Writer, cmd *co
 	if ctx.Err() != nil { // only a signal cancels ctx
 		text, ep.started = strings.ReplaceAll(text, context.Canceled.Error(), "interrupted"), true
 	}
-	if !ep.started || errors.As(err, new(*usageError)) {
+	if !ep.started || errors.As(err, new(*usageError)) || client.IsCode(err, client.CodeUnsafePrefix) {
 		if hint := cmd.Annotations[usageHintKey]; hint != "" {
 			text += "; " + hint
 		}

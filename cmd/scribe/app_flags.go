@@ -28,7 +28,7 @@ func canBeEmpty(cmd *cobra.Command, flag string) bool {
 	case "scribe verify":
 		meaningful = []string{"prefix", "start", "end", "value"}
 	case "scribe evidence":
-		meaningful = []string{"prefix"} // prefixGuard asks for a confirmation.
+		meaningful = []string{"prefix"} // The node asks for a confirmation.
 	case "scribe put":
 		meaningful = []string{"content-type"}
 	}

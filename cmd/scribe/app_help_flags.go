@@ -93,7 +93,7 @@ var flagGroups = map[string][]flagGroup{
 			"source-key-file allow-incomplete print-ion-script"},
 	},
 	"scribe export": {
-		{"Selection", "prefix history subject-values as-of-seq as-of-time bucket"},
+		{"Selection", "prefix partial-prefix history subject-values as-of-seq as-of-time bucket"},
 		{"Filter", "where filter from-time to-time op subject-id"},
 		{"Output", "output dir format csv tsv rows entries by-key"},
 		{"Table", "key-column separator bom crlf exact"},

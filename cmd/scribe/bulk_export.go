@@ -30,6 +30,7 @@ type exportFlags struct {
 	bulk.ExportOptions
 	output, dir    string
 	asOf, asOfTime string
+	partialPrefix  bool
 	rows, entries  bool
 	conditions     filterFlags
 	trust          trustFlags
@@ -84,6 +85,7 @@ omitted. If a filter cannot evaluate some values, the command then fails in the 
 	}
 	f := cmd.Flags()
 	f.StringVar(&ec.flags.Range.Prefix, "prefix", "", "include only keys with this prefix")
+	addPartialPrefixFlag(cmd, &ec.flags.partialPrefix)
 	f.StringVar(&ec.flags.asOf, "as-of-seq", "", "read the ledger as of this `SEQ`")
 	f.StringVar(&ec.flags.asOfTime, "as-of-time", "", "read the ledger as of `TIME`, such as "+timeForms)
 	cmd.MarkFlagsMutuallyExclusive("as-of-seq", "as-of-time")
@@ -108,6 +110,9 @@ omitted. If a filter cannot evaluate some values, the command then fails in the 
 
 func (ec *exportCmd) run(ctx context.Context, c *client.Client, args []string) (err error) {
 	if ec.flags.Range.Prefix, err = resolvePrefix(ec.flags.Range.Prefix, args); err != nil {
+		return err
+	}
+	if err := checkListedPrefix(ec.flags.Range.Prefix, ec.flags.partialPrefix); err != nil {
 		return err
 	}
 	if ec.flags.Range.Filter, err = ec.env.parseFilter(&ec.flags.conditions); err != nil {

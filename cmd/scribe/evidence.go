@@ -22,7 +22,6 @@ type evidenceCmd struct {
 	evidenceSaver
 
 	opts                   client.EvidenceOptions
-	prefix                 prefixGuard
 	query                  evidenceQueryFlags
 	asOf, from, to, output string
 }
@@ -62,7 +61,7 @@ before it writes the file. It trusts and remembers the ledger as scribe verify d
 	ec := &evidenceCmd{evidenceSaver: evidenceSaver{out, newLedgerTrust(cmd, run)}}
 	f := cmd.Flags()
 	f.StringVar(&ec.opts.Prefix, "prefix", "", "include the keys with this prefix")
-	ec.prefix.addFlag(cmd)
+	addPartialPrefixFlag(cmd, &ec.opts.PartialPrefix)
 	f.StringVar(&ec.opts.Start, "start", "", "include the keys starting at this one")
 	f.StringVar(&ec.opts.End, "end", "", "include the keys before this one")
 	f.BoolVar(&ec.opts.History, "history", false, "include every put and delete, not only the newest version of each key")
@@ -97,11 +96,6 @@ func (ec *evidenceCmd) run(ctx context.Context, c *client.Client, _ []string) (e
 	}
 	if err := evidence.CheckTotals(ec.opts.Display.Totals); err != nil {
 		return &usageError{"--total: " + err.Error()}
-	}
-	if ec.opts.Query == nil {
-		if err := ec.prefix.checkRange(ec.opts.Prefix, ec.opts.Start, ec.opts.End); err != nil {
-			return err
-		}
 	}
 	if err := ec.parsePeriod(); err != nil {
 		return err

@@ -11,7 +11,7 @@ import (
 )
 
 var walletRules = client.AccountRules{Records: "t/",
-	Accounts: []client.AccountLine{{Prefix: "w/", Unit: "EUR", Min: "0"}, {Prefix: "w/bank", Min: "none"}}}
+	Accounts: []client.AccountLine{{Prefix: "w/", Unit: "EUR", Min: "0"}, {Prefix: "w/bank", Min: "none"}}, PartialPrefix: true}
 
 func TestRejectionByABookIsDefinite(t *testing.T) {
 	c, cli := newNodeCLI(t)

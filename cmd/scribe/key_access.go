@@ -97,10 +97,9 @@ type keyAddCmd struct {
 	env *environment
 	out *printer
 
-	key      client.NewAccessKey
-	expires  string
-	to       keyDestination
-	prefixes prefixGuard
+	key     client.NewAccessKey
+	expires string
+	to      keyDestination
 }
 
 func newKeyAddCommand(run *runner, env *environment, out *printer) *cobra.Command {
@@ -134,7 +133,7 @@ before a tenant is created, where closing that tenant would not erase the value.
 	cmd.Flags().StringVar(&kc.key.Role, "role", "", "role of the key: "+access.RoleNames)
 	cmd.Flags().StringArrayVar(&kc.key.Prefixes, "prefix", nil,
 		"restrict access to keys with this `PREFIX` (repeatable; default the whole ledger)")
-	kc.prefixes.addFlag(cmd)
+	addPartialPrefixFlag(cmd, &kc.key.PartialPrefix)
 	addTenantFlag(cmd, &kc.key.Tenant, "the `TENANT` that owns the subjects which the access key names")
 	cmd.Flags().BoolVar(&kc.key.AppendOnly, "append-only", false, "allow creating keys, but not overwriting or deleting them")
 	cmd.Flags().BoolVar(&kc.key.AllowAdds, "allow-adds", false, "with --append-only, also allow adding to balances, and deleting a balance of 0")
@@ -157,9 +156,6 @@ func (kc *keyAddCmd) run(ctx context.Context, c *client.Client, args []string) (
 	kc.key.Name = args[0]
 	if kc.key.Role == "" && kc.key.Tenant == "" {
 		return &usageError{"add requires --role: " + access.RoleNames}
-	}
-	if err := kc.prefixes.check(kc.key.Prefixes...); err != nil {
-		return err
 	}
 	if kc.key.Expires, err = parseExpiry(kc.expires, time.Now()); err != nil {
 		return err

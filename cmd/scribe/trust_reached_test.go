@@ -16,7 +16,7 @@ func TestVerifiedReadsFailBeyondTheLedger(t *testing.T) {
 	verifier := strings.TrimSpace(cli.mustRun("checkpoint", "--verifier-key"))
 	for _, command := range []string{
 		"get a --as-of-seq", "get --many a --as-of-seq", "get a --seq", "verify a --seq", "range a --as-of-seq", "range absent --as-of-seq",
-		"export a --as-of-seq", "index query i --eq 1 --as-of-seq", "evidence --index i -o - --as-of-seq", "history a --before", "entries --from",
+		"export a/ --as-of-seq", "index query i --eq 1 --as-of-seq", "evidence --index i -o - --as-of-seq", "history a --before", "entries --from",
 	} {
 		// The published checkpoint is unlikely to cover this write yet.
 		written, err := c.Put(t.Context(), "a", []byte(`{"n":"1"}`), client.PutOptions{})

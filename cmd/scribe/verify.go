@@ -22,7 +22,7 @@ import (
 // verifyFlags holds the flags of scribe verify.
 type verifyFlags struct {
 	fingerprint, auditor  string
-	prefix                prefixGuard // for an evidence file
+	partialPrefix         bool // for an evidence file
 	seq, value            string
 	save, saveValue, file string
 	subject               string
@@ -89,7 +89,7 @@ signs that claim. Without --verifier-key, a ledger's key is trusted on first use
 	cmd.MarkFlagsMutuallyExclusive("save-value", "no-value")
 	run.withClientOrArchive(cmd, vc.run)
 	vc.flags.addLatestFlags(cmd)
-	vc.flags.prefix.addFlag(cmd)
+	addPartialPrefixFlag(cmd, &vc.flags.partialPrefix)
 	for _, flag := range []string{"seq", "state", "no-value", "save", "save-value", "bucket"} {
 		cmd.MarkFlagsMutuallyExclusive("proof", flag)
 	}

@@ -230,11 +230,8 @@ func parseFingerprints(text string) (fingerprints []string, err error) {
 // saveRange implements --save for a range: it writes an evidence file.
 func (vc *verifyCmd) saveRange(ctx context.Context, c *client.Client) error {
 	saver, span := evidenceSaver{vc.out, vc.trust}, &vc.flags.span
-	if err := vc.flags.prefix.checkRange(span.Prefix, span.Start, span.End); err != nil {
-		return err
-	}
-
-	f, err := saver.fetch(ctx, c, client.EvidenceOptions{Prefix: span.Prefix, Start: span.Start, End: span.End, NoValues: vc.flags.opts.NoValue})
+	f, err := saver.fetch(ctx, c, client.EvidenceOptions{Prefix: span.Prefix, Start: span.Start, End: span.End,
+		PartialPrefix: vc.flags.partialPrefix, NoValues: vc.flags.opts.NoValue})
 	if err != nil {
 		return err
 	}

@@ -27,6 +27,10 @@ type prefixDelete struct {
 
 func (dc *deleteCmd) deletePrefix(ctx context.Context, c *client.Client) error {
 	prefix := dc.prefix
+	if err := checkListedPrefix(prefix, dc.partialPrefix); err != nil {
+		return err
+	}
+
 	d := prefixDelete{c: c, scan: client.RangeOptions{Prefix: prefix, KeysOnly: true}, batchSize: 1000}
 	for e, err := range c.Range(ctx, d.scan) {
 		if err != nil {

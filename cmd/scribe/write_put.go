@@ -95,11 +95,12 @@ type deleteCmd struct {
 	out    *printer
 	exit   *exitPolicy
 
-	opts    client.DeleteOptions
-	ifMatch string
-	prefix  string
-	yes     bool
-	trust   trustFlags
+	opts          client.DeleteOptions
+	ifMatch       string
+	prefix        string
+	partialPrefix bool
+	yes           bool
+	trust         trustFlags
 }
 
 func newDeleteCommand(run *runner, env *environment, prompt *prompter, out *printer, exit *exitPolicy) *cobra.Command {
@@ -133,6 +134,7 @@ are not deleted. If the command is interrupted, you can run it again.
 	cmd.Flags().StringVar(&dc.opts.IdempotencyKey, "idempotency-key", "",
 		"idempotency key, for safely retrying a write whose outcome is unknown")
 	cmd.Flags().StringVar(&dc.prefix, "prefix", "", "delete all keys with this prefix")
+	addPartialPrefixFlag(cmd, &dc.partialPrefix)
 	cmd.Flags().BoolVarP(&dc.yes, "yes", "y", false, "with --prefix, do not ask for confirmation")
 	cmd.Flags().StringVar(&dc.ifMatch, "if-match", "", "delete only if the newest version has this `SEQ`")
 	dc.trust.addFlags(cmd)

@@ -57,7 +57,7 @@ func TestImportDropsCommitments(t *testing.T) {
 	t.Parallel()
 	d := e2e.NewWorkspace(t)
 	d.WantOutput("scribe checkpoint --verifier-key >key; scribe add a 5 --verifier-key key; scribe range --json | tee list.ndjson", "kind=balance;request=")
-	d.WantOutput("scribe export --prefix a", `"application/json;kind=balance"`)
+	d.WantOutput("scribe export --prefix a --partial-prefix", `"application/json;kind=balance"`)
 	d.WantOutput("scribe import list.ndjson", "1 unchanged")
 	d.WantOutput("scribe history a --json --values >history.ndjson; scribe import history.ndjson", "1 unchanged")
 	d.WantOutput(`echo '{"seq":1,"key":"a","value":"1","amount":5}' >own.ndjson; scribe import own.ndjson || true`, `has the field "amount"`)

@@ -64,7 +64,7 @@ func TestPrefixThatIsGivenAwayEndsWithASeparator(t *testing.T) {
 		}{
 			{"--prefix N/4", "--partial-prefix", 2},
 			{"--prefix N/café", "--partial-prefix", 2},
-			{"--prefix ' N/' --partial-prefix", "blank", 2},
+			{"--prefix ' N/'", "blank", 2},
 			{"--prefix 'N/ '", "blank", 2},
 			{"--prefix ''", "unset shell variable", 2},
 			{"--prefix N/4/", "", 0},
@@ -75,6 +75,19 @@ func TestPrefixThatIsGivenAwayEndsWithASeparator(t *testing.T) {
 			if code, out := s.Try(call); code != c.code || !strings.Contains(out, c.want) {
 				t.Errorf("%s: exit status %d, want %d and %q\n%s", call, code, c.code, c.want, out)
 			}
+		}
+	}
+}
+
+func TestPrefixWithABlankIsConfirmedOnlyForExistingKeys(t *testing.T) {
+	t.Parallel()
+	s := e2e.NewSample(t)
+	s.MustRun(`scribe key add root --role admin --to root.key`)
+	s.Env = append(s.Env, "SCRIBE_KEY_FROM=root.key")
+
+	for line, want := range map[string]int{"evidence -o file.json": 0, "key add app --role reader": 2, "tenant create shop": 2} {
+		if code, out := s.Try("scribe " + line + " --prefix ' a/' --partial-prefix"); code != want {
+			t.Errorf("%s: exit status %d, want %d\n%s", line, code, want, out)
 		}
 	}
 }

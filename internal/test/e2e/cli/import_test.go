@@ -66,7 +66,7 @@ func TestImportConflicts(t *testing.T) {
 	d.WantOutput(`printf 'key,value\nz,1\na,1\nz,2\n' > twice.csv; ! scribe import twice.csv`, "line 2 of twice.csv and line 4 of twice.csv")
 	d.WantOutput(`! printf 'key,value\na,1\nb\n' | scribe import -`, "nothing was written: standard input: line 3")
 	d.WantPuts(6)
-	d.WantOutput("scribe import twice.csv --duplicates first; scribe export z", "2 added", `"value":"1"`)
+	d.WantOutput("scribe import twice.csv --duplicates first; scribe export z --partial-prefix", "2 added", `"value":"1"`)
 	d.WantOutput("for i in 1 2; do scribe import twice.csv --duplicates last; done", "1 updated", "2 unchanged, 1 duplicate")
 	d.WantOutput(`for i in 1 2; do echo '{"op":"delete","key":"z"}' | scribe import -; done`, "1 deleted", "1 unchanged")
 	d.WantPuts(9)

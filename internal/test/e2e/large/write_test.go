@@ -122,7 +122,7 @@ func importTable(l *ledger) {
 	}
 	l.model.record(writes)
 	for _, r := range l.readers("shop") {
-		exported := r.scribe("export", prefix, "--csv", "--exact")
+		exported := r.scribe("export", prefix, "--partial-prefix", "--csv", "--exact")
 		if exported != table {
 			l.t.Fatalf("%s differs from the imported table:\n%s", r.describe("the export"), exported)
 		}

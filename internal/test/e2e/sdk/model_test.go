@@ -212,7 +212,7 @@ func wantSeqs(t *testing.T, receipts, ledger []uint64) {
 func (l *ledgerReader) addKey(t *testing.T, key client.AccessKey) string {
 	t.Helper()
 	secret := client.DrawSecret()
-	if _, err := l.AddKey(t.Context(), client.NewAccessKey{AccessKey: key, Secret: secret}); err != nil {
+	if _, err := l.AddKey(t.Context(), client.NewAccessKey{AccessKey: key, Secret: secret, PartialPrefix: true}); err != nil {
 		t.Fatal(err)
 	}
 	return secret

@@ -70,7 +70,7 @@ GET    /v1/proof/history/orders/1    401  401      200    403      200    403   
 POST   /v1/proof/answer              401  401      415    415      415    415      415     415       415       403    403     403      415
 GET    /v1/proof/access              401  401      200    200      200    200      200     200       200       403    403     403      200
 GET    /v1/proof/range?prefix=orders 401  401      200    403      200    403      200     403       200       403    403     403      200 orders
-GET    /v1/proof/evidence?neighbors=1&prefix=orders 401 401    200    403      200    403      200     403       200       403    403     403      200 orders
+GET    /v1/proof/evidence?neighbors=1&prefix=orders&partial_prefix=1 401 401    200    403      200    403      200     403       200       403    403     403      200 orders
 GET    /v1/manifest                  401  401      200    403      200    403      200     403       200       403    403     200      200
 GET    /v1/segments                  401  401      200    403      200    403      200     403       200       403    403     200      200
 

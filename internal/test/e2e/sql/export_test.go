@@ -168,7 +168,7 @@ func TestExportColumns(t *testing.T) {
 	s.wantRows("SELECT op, key, hex(key_bytes), length(value), hex(value_bytes), batch = seq, abs(epoch(time) - epoch(now())) < 3600 FROM 'out/*.parquet'",
 		"put None FF None FE True True;put empty None 0 None True True;delete empty None None None True True;")
 	s.WantOutput("scribe export --history", `"key_b64":"/w==","value_b64":"/g=="`, `"key":"empty","value":""`, `"op":"delete"`)
-	s.WantOutput("scribe export empty --history --csv", "seq,time,op,batch,key,value")
+	s.WantOutput("scribe export empty --partial-prefix --history --csv", "seq,time,op,batch,key,value")
 	for _, flags := range []string{"--history --where a:1", "--history --by-key", "--parquet x --csv", "--parquet gs://x", "--subject-values", "-o x.parquet"} {
 		s.CLI(2, strings.Fields("export "+flags)...)
 	}
