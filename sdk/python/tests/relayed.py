@@ -178,7 +178,9 @@ class RelayedCall:
         arguments = self._select("prefix", "index", "eq", "history")
         as_of_time = self._call.get("as_of_time")
         file = await result_of(
-            self._client.evidence(as_of_time=as_of_time, allow_incomplete=True, **arguments)
+            self._client.evidence(
+                as_of_time=as_of_time, partial_prefix=True, allow_incomplete=True, **arguments
+            )
         )
         self._result["checkpoint"] = file.checkpoint.size
         if isinstance(file.claim, scribe.IndexClaim):

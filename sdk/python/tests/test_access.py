@@ -125,7 +125,9 @@ def test_pem_files_saved_on_windows(secured: Secured, tmp_path: Path, encoding: 
 
 @pytest.mark.parametrize("name", ["by-secret", "by-certificate"])
 def test_prefixes_get_full_proofs(secured: Secured, name: str) -> None:
-    secret = secured.add_key(name, "writer", prefixes=[name], certificate=name == "by-certificate")
+    secret = secured.add_key(
+        name, "writer", prefixes=[name], partial_prefix=True, certificate=name == "by-certificate"
+    )
     with Client(**secured.options(access_key=secret, max_age=3600)) as client:
         first = client.put(name, "1", if_absent=True, prove=True)
         assert client.batch([Put(name, "2", if_seq=first.seq)], prove=True).proven

@@ -129,10 +129,17 @@ def test_invalid_options(options: dict[str, Any], proxy: Proxy) -> None:
     assert proxy.calls == []
 
 
+@pytest.mark.parametrize("partial", ["c", ""])
+def test_partial_prefix(partial: str, client: Client, times: list[Any]) -> None:
+    with pytest.raises(scribe.ServerError, match="unsafe_prefix"):
+        client.evidence(partial)
+    assert client.evidence(partial, partial_prefix=True).claim.prefix == partial
+
+
 def test_untrusted_key(node: Node, evidence: EvidenceFile) -> None:
     rejects = pytest.raises(VerificationError, match="not signed by a trusted key")
     with Client(node.url, verify=OTHER_KEY) as client, rejects:
-        client.evidence()
+        client.evidence("c/")
     with rejects:
         scribe.check_evidence(evidence.json, OTHER_KEY)
 
@@ -140,7 +147,7 @@ def test_untrusted_key(node: Node, evidence: EvidenceFile) -> None:
 @pytest.mark.parametrize(
     ("name", "value"),
     [
-        ("prefix", "c/1"),
+        ("prefix", "c/1/"),
         ("start", "c/2"),
         ("end", "c/2"),
         ("history", "1"),
@@ -158,13 +165,13 @@ def test_another_end(node: Node, proxy: Proxy, times: list[Any]) -> None:
     mislead(proxy, to_time=times[3].strftime("%Y-%m-%dT%H:%M:%S.%fZ"))
     with Client(proxy.url, verify=node.verifier_key) as client:
         with pytest.raises(VerificationError, match="later than requested"):
-            client.evidence(to_time=times[2])
+            client.evidence("c/", to_time=times[2])
         with pytest.raises(VerificationError, match="earlier than the entry"):
-            client.evidence(neighbors=True)
+            client.evidence(neighbors=True, partial_prefix=True)
     with Client(proxy.url, verify=node.verifier_key, max_age=1e-6) as client:
         for to_time in (times[4], FUTURE, None):
             with pytest.raises(scribe.StaleError, match="earlier than requested"):
-                client.evidence(to_time=to_time)
+                client.evidence("c/", to_time=to_time)
 
 
 def test_replay(node: Node, proxy: Proxy, evidence: EvidenceFile) -> None:

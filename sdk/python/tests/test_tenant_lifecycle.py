@@ -53,6 +53,16 @@ def name(prefix: str) -> str:
     return prefix.rstrip("/")
 
 
+def test_partial_prefix(admin: Client, name: str) -> None:
+    with pytest.raises(scribe.ServerError, match="unsafe_prefix"):
+        admin.create_tenant(name, prefixes=[name])
+    admin.create_tenant(name, prefixes=[name], partial_prefix=True)
+
+    with pytest.raises(scribe.ServerError, match="unsafe_prefix"):
+        admin.issue_access_key(name, tenant=name, prefixes=[f"{name}/4"])
+    admin.issue_access_key(name, tenant=name, prefixes=[f"{name}/4"], partial_prefix=True)
+
+
 @pytest.mark.parametrize("role", ["admin", "provisioner"])
 def test_lifecycle(role: str, node: Node, admin: Client, provisioner: str, name: str) -> None:
     secret = ADMIN if role == "admin" else provisioner

@@ -238,7 +238,7 @@ def test_erasure_reports_what_it_leaves(
 
 def test_erasure_in_several_tenants(node: Node, admin: Client, own: str) -> None:
     for tenant in "left", "right":
-        add_key(node, own + tenant, tenant=tenant)
+        add_key(node, own + tenant, tenant=tenant, partial_prefix=True)
         admin.put(own + tenant + "/1", "", subject="di")
     with pytest.raises(scribe.ServerError, match="all_prefixes"):
         admin.erase("di")
@@ -248,7 +248,7 @@ def test_erasure_in_several_tenants(node: Node, admin: Client, own: str) -> None
 
 
 def test_other_prefixes(tenant: Client, node: Node, proxy: Proxy, own: str) -> None:
-    narrow = {"Authorization": "Bearer " + add_key(node, own + "1")}
+    narrow = {"Authorization": "Bearer " + add_key(node, own + "1", partial_prefix=True)}
     alter(proxy, ANSWER, lambda call: call.headers.update(narrow))
     for entries in tenant.range(), tenant.entries(own), tenant.query("tags"):
         with pytest.raises(VerificationError, match="only a part of the requested keys"):

@@ -220,6 +220,11 @@ export interface EvidenceForm {
 
 /** Selects the keys and the period of evidence. A period without an end ends now. */
 export interface EvidenceOptions extends CallOptions, Bounds, EvidenceForm {
+  /**
+   * Confirms a selection that would fail with `unsafe_prefix`: all keys, or a prefix without a final
+   * separator, such as "customers/4", which also selects "customers/42/".
+   */
+  partialPrefix?: boolean;
   /** Selects all puts and deletes of the period, instead of the newest version of each live key. */
   history?: boolean;
   /** Includes the values, and not only their hashes. The default is true. */
@@ -375,7 +380,17 @@ export const KNOWN = {
   transact: [...WRITE, "attempts"],
   checkpoint: ["signal"],
   prove: ["signal", "value", "erased"],
-  evidence: ["signal", ...FORM, ...BOUNDS, "history", "values", "asOfTime", "fromTime", "toTime"],
+  evidence: [
+    "signal",
+    ...FORM,
+    ...BOUNDS,
+    "partialPrefix",
+    "history",
+    "values",
+    "asOfTime",
+    "fromTime",
+    "toTime",
+  ],
   indexEvidence: ["signal", ...FORM, "index", ...TERMS, ...AS_OF, "values", "allowIncomplete"],
   addIndex: ["signal", "prefix", "fields", "clear", "wait"],
   rebuildIndex: ["signal", "clear", "wait"],

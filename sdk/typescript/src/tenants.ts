@@ -63,6 +63,8 @@ export interface TenantClosure extends Sweep {
 export interface TenantOptions extends CallOptions {
   /** The default is the tenant's name and a slash. */
   prefixes?: readonly string[];
+  /** Confirms a prefix without a final separator, which would fail with `unsafe_prefix`. */
+  partialPrefix?: boolean;
   /** Reports `tenant_exists` however the name is taken, and never `tenant_conflict`. */
   ifAbsent?: boolean;
   /** Succeeds, with `existed`, if this access key has already created the tenant. Not for a sign-up. */
@@ -85,6 +87,8 @@ export interface AccessKeyOptions extends CallOptions {
   openTenants?: boolean;
   /** The default is all prefixes of the tenant. */
   prefixes?: readonly string[];
+  /** Confirms a prefix without a final separator, which would fail with `unsafe_prefix`. */
+  partialPrefix?: boolean;
   expires?: Time;
   /** Limits a writer to keys that were never written. */
   appendOnly?: boolean;
@@ -95,13 +99,14 @@ export interface AccessKeyOptions extends CallOptions {
 }
 
 export async function createTenant(transport: Transport, name: string, options: TenantOptions) {
-  checkOptions(options, ["signal", "prefixes", "ifAbsent", "existOk", "months"]);
+  checkOptions(options, ["signal", "prefixes", "partialPrefix", "ifAbsent", "existOk", "months"]);
   const { prefixes, months = 0 } = options;
   checkArgument(Number.isInteger(months), "months must be an integer");
   if (prefixes !== undefined) checkArray("prefixes", prefixes);
   const request = newPost(TENANTS, {
     name: checkName(name),
     prefixes,
+    partial_prefix: options.partialPrefix || undefined,
     months: months || undefined,
     if_absent: options.ifAbsent || undefined,
     exist_ok: options.existOk || undefined,
@@ -176,7 +181,7 @@ export async function issueAccessKey(
   name: string,
   options: AccessKeyOptions,
 ): Promise<string> {
-  checkOptions(options, ["signal", "tenant", "openTenants", ...RIGHTS]);
+  checkOptions(options, ["signal", "tenant", "openTenants", "partialPrefix", ...RIGHTS]);
   const { tenant, role = "writer", prefixes, expires, signal } = options;
   if (prefixes !== undefined) checkArray("prefixes", prefixes);
   // An unset variable must not create an access key for the whole ledger.
@@ -188,6 +193,7 @@ export async function issueAccessKey(
     open_tenants: options.openTenants ? true : undefined,
     role,
     prefixes,
+    partial_prefix: options.partialPrefix || undefined,
     expires: expires === undefined ? undefined : formatNanos(toNanos(expires)),
     append_only: options.appendOnly,
     allow_adds: options.allowAdds,

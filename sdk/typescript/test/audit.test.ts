@@ -63,7 +63,8 @@ test("evidence is compared with all pages of a read", async () => {
   for (const history of [false, true]) await client.evidence({ prefix: "many/", history });
   expect([lines.length, client.usesSignedAnswers]).toEqual([4, false]);
   vi.spyOn(Answers.prototype, "ask").mockResolvedValueOnce({ records: [] } as never);
-  await expect(client.evidence({ prefix: "many/999" })).rejects.toThrow("from a verified read");
+  const one = { prefix: "many/999", partialPrefix: true };
+  await expect(client.evidence(one)).rejects.toThrow("from a verified read");
 });
 
 test("an answer log that stays empty causes one warning", async () => {

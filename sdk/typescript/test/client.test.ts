@@ -392,7 +392,7 @@ test("results serialize as JSON, and a bigint survives putJson", async () => {
     await client.add("json/c", 1, { max: 5 }).catch((error: unknown) => error),
     await client.transact((tx) => tx.add("json/c", 1)),
     await client.prove("json/a", firstSeq),
-    await client.evidence({ prefix: "json/a" }),
+    await client.evidence({ prefix: "json/a", partialPrefix: true }),
     await client.checkpoint(),
   ];
   const seq = String(firstSeq);

@@ -125,19 +125,26 @@ test.each<EvidenceOptions>([
   await expect(client.evidence(options)).rejects.toThrow(InvalidArgumentError);
 });
 
+test.each(["c", undefined])("the prefix %s needs a confirmation", async (prefix) => {
+  await expect(client.evidence({ prefix })).rejects.toThrow("unsafe_prefix");
+  const { claim } = await client.evidence({ prefix, partialPrefix: true });
+  expect(claim.prefix).toBe(prefix ?? "");
+});
+
 test("only a trusted key is accepted, if the client has one", async () => {
   const stranger = new Client(ledger.url, { verify: OTHER_KEY });
-  await expect(stranger.evidence()).rejects.toThrow("no trusted key");
+  const all = { partialPrefix: true };
+  await expect(stranger.evidence(all)).rejects.toThrow("no trusted key");
   await expect(checkEvidence(evidence.json, OTHER_KEY)).rejects.toThrow("no trusted key");
-  expect((await new Client(ledger.url).evidence()).verifierKey).toBe(ledger.key);
+  expect((await new Client(ledger.url).evidence(all)).verifierKey).toBe(ledger.key);
   const fetch = tampering(/evidence/, (body) => body.replace('"secret"', '"public"'));
-  await expect(new Client(ledger.url, { fetch }).evidence()).rejects.toThrow(
+  await expect(new Client(ledger.url, { fetch }).evidence(all)).rejects.toThrow(
     "value of entry 0 differs",
   );
 });
 
 test.each([
-  ["prefix", "c/1"],
+  ["prefix", "c/1/"],
   ["start", "c/2"],
   ["end", "c/2"],
   ["history", "1"],
@@ -151,17 +158,19 @@ test.each([
 
 test("valid evidence with another end of the period is rejected", async () => {
   const proxied = misled((query) => query.set("to_time", times[3]));
-  await expect(proxied.evidence({ toTime: times[2] })).rejects.toThrow("later than requested");
-  await expect(proxied.evidence({ neighbors: true })).rejects.toThrow("earlier than the entry");
+  const request = (options: EvidenceOptions) =>
+    proxied.evidence({ ...options, partialPrefix: true });
+  await expect(request({ toTime: times[2] })).rejects.toThrow("later than requested");
+  await expect(request({ neighbors: true })).rejects.toThrow("earlier than the entry");
   const fetch = tampering(/evidence/, () => Buffer.from(evidence.json).toString("latin1"));
   const replayed = new Client(ledger.url, { verify: ledger.key, fetch });
   await replayed.put("z", "1");
   await expect(replayed.evidence({ prefix: "c/" })).rejects.toThrow("omits a write");
   await proxied.put("z", "2");
-  await expect(proxied.evidence()).rejects.toThrow("omits a write");
+  await expect(request({})).rejects.toThrow("omits a write");
   vi.setSystemTime(Date.now() + 6 * 60_000);
   for (const toTime of [times[4], "2999-01-01T00:00:00Z", undefined]) {
-    await expect(proxied.evidence({ toTime })).rejects.toThrow(StaleError);
+    await expect(request({ toTime })).rejects.toThrow(StaleError);
   }
 });
 

@@ -181,7 +181,7 @@ const CALLS = {
   },
   async evidence(client, c, result) {
     const query = { index: c.index, eq: c.eq ?? "", allowIncomplete: true };
-    const selection = c.index ? query : { prefix: c.prefix };
+    const selection = c.index ? query : { prefix: c.prefix, partialPrefix: true };
     const options = { ...selection, history: c.history, asOfTime: c.as_of_time };
     const { claim, records, checkpoint } = await client.evidence(options);
     result.checkpoint = checkpoint.size;

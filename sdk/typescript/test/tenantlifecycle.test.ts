@@ -86,6 +86,16 @@ test("a provisioner has only its own tenants, on unused prefixes", async () => {
   expect(await signup.tenant("own")).toEqual(own);
 });
 
+test("a prefix without a final separator needs a confirmation", async () => {
+  const tenant = { prefixes: ["partial"] };
+  await expect(admin.createTenant("partial", tenant)).rejects.toThrow("unsafe_prefix");
+  await admin.createTenant("partial", { ...tenant, partialPrefix: true });
+
+  const key = { tenant: "partial", prefixes: ["partial/4"] };
+  await expect(admin.issueAccessKey("four", key)).rejects.toThrow("unsafe_prefix");
+  await admin.issueAccessKey("four", { ...key, partialPrefix: true });
+});
+
 test("changes survive a lost response", async () => {
   const bodies: string[] = [];
   const lossy = connect(keyOf("admin"), async (url, init) => {

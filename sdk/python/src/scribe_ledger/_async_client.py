@@ -414,6 +414,7 @@ class AsyncClient:
         *,
         start: Key = "",
         end: Key = "",
+        partial_prefix: bool = False,
         history: bool = False,
         values: bool = True,
         as_of_time: datetime | None = None,
@@ -434,6 +435,9 @@ class AsyncClient:
 
         `EvidenceClaim` describes the arguments. A period without an end ends now. Without `verify`,
         the evidence is checked against the key that the server names.
+
+        All keys, or a prefix without a final separator, raise ServerError with the code
+        unsafe_prefix unless `partial_prefix` is set: "customers/4" also selects "customers/42/".
 
         With `index`, the records are those of a `query`, and `eq`, `from_`, `to` and `as_of` take
         the place of the keys and the period. If the index could not evaluate some documents, the
@@ -467,7 +471,7 @@ class AsyncClient:
             asked = EvidenceClaim(prefix, start, end, history, values, *times)
             with excusing_replacement(self._transport.credentials):
                 file = await repeat_if_retired(request_evidence)(
-                    self._transport, checks, asked, form
+                    self._transport, checks, asked, form, partial_prefix
                 )
         if not allow_incomplete:
             require_complete(file)
@@ -588,6 +592,7 @@ class AsyncClient:
         name: str,
         *,
         prefixes: Iterable[str] = (),
+        partial_prefix: bool = False,
         if_absent: bool = False,
         exist_ok: bool = False,
         months: int | None = None,
@@ -601,10 +606,11 @@ class AsyncClient:
         `months` sets the new tenant's retention, which only an admin can change later. A repetition
         with other months raises ServerError with the code tenant_conflict.
 
-        The default prefix is the name and a slash. This and the other calls about tenants need the
-        role admin or provisioner, and their results are not verified.
+        The default prefix is the name and a slash. `partial_prefix` confirms a prefix without a
+        final separator, as for `evidence`. This and the other calls about tenants need the role
+        admin or provisioner, and their results are not verified.
         """
-        return await self._tenants.create(name, prefixes, if_absent, exist_ok, months)
+        return await self._tenants.create(name, prefixes, partial_prefix, if_absent, exist_ok, months)
 
     async def tenant(self, name: str) -> Tenant:
         """Return a tenant, or raise ServerError with the code tenant_not_found.
@@ -667,6 +673,7 @@ class AsyncClient:
         tenant: str | None = None,
         role: KeyRole = "writer",
         prefixes: Iterable[str] = (),
+        partial_prefix: bool = False,
         expires: datetime | None = None,
         append_only: bool = False,
         allow_adds: bool = False,
@@ -678,6 +685,8 @@ class AsyncClient:
         Two kinds have no tenant. A writer with `open_tenants` is for a backend, and can write only
         under the prefixes of open tenants. The role "expirer" can only call `expire`.
 
+        `partial_prefix` confirms a prefix without a final separator, as for `evidence`.
+
         The ledger receives only the secret's hash, so the secret cannot be retrieved again. After
         an OutcomeUnknownError, revoke the access key and issue it again.
         """
@@ -686,6 +695,7 @@ class AsyncClient:
             "allow_adds": allow_adds,
             "manage_subjects": manage_subjects,
             "open_tenants": open_tenants,
+            "partial_prefix": partial_prefix,
         }
         return await self._tenants.issue_key(
             name, tenant, prefixes, expires, {"role": role, **rights}

@@ -69,7 +69,11 @@ class Form:
 
 
 async def request_evidence(
-    transport: Transport, checks: EvidenceChecks | None, asked: EvidenceClaim, form: Form
+    transport: Transport,
+    checks: EvidenceChecks | None,
+    asked: EvidenceClaim,
+    form: Form,
+    partial_prefix: bool,
 ) -> EvidenceFile:
     """Return verified evidence. Without checks, trust the key that the document names."""
     _check_arguments(asked)
@@ -77,7 +81,7 @@ async def request_evidence(
     recent = datetime.now(UTC) - timedelta(seconds=max_age)
     written, micros = (checks.own.size, checks.own.micros) if checks else (0, None)
     keys = {name: to_bytes(getattr(asked, name), name) for name in ("prefix", "start", "end")}
-    params = asdict(asked) | keys | {"neighbors": form.neighbors}
+    params = asdict(asked) | keys | {"neighbors": form.neighbors, "partial_prefix": partial_prefix}
     text = await form.fetch(transport, "/v1/proof/evidence", params)
     statement = check_document(text)
     if not isinstance(statement, RangeStatement):

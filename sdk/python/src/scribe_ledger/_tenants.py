@@ -107,6 +107,7 @@ class Tenants:
         self,
         name: str,
         prefixes: Iterable[str],
+        partial_prefix: bool,
         if_absent: bool,
         exist_ok: bool,
         months: int | None,
@@ -115,6 +116,8 @@ class Tenants:
         body = omit_empty({"name": check_name(name), "prefixes": _to_list(prefixes)})
         # The id lets the server recognize a retry of this call.
         body |= {"creation_id": secrets.token_hex(16)}
+        if partial_prefix:
+            body |= {"partial_prefix": True}
         if if_absent:
             body |= {"if_absent": True}
         if exist_ok:
