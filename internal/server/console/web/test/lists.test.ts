@@ -101,6 +101,7 @@ test("a period that ends before it starts is an error", async () => {
 
   await go(page, "browse?from_time=2026-03-02");
   await button(page, "Evidence").click();
+  await page.getByLabel("Include those keys").check();
   await field(page, "Before (UTC)").fill("2026-03-01");
   await page.keyboard.press("Enter");
   await page.getByRole("dialog").getByText("ends before it starts").waitFor();

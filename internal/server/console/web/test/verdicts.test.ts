@@ -33,7 +33,8 @@ const FILES = {
   plain: (ledger) => evidenceOf(ledger, { prefix: "orders/" }),
   totals: (ledger) => evidenceOf(ledger, { prefix: "orders/", totals: ["amount", "fee.cents"] }),
   statement: (ledger) => evidenceOf(ledger, { prefix: "wallets/", history: true }),
-  balance: (ledger) => evidenceOf(ledger, { prefix: "wallets/ann", totals: ["$"] }),
+  balance: (ledger) =>
+    evidenceOf(ledger, { prefix: "wallets/ann", partialPrefix: true, totals: ["$"] }),
   async incomplete(ledger) {
     const options = { index: "by-status", eq: "paid", totals: ["amount"], allowIncomplete: true };
     return (await new Client(ledger.url).evidence(options)).json;

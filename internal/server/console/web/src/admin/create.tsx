@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
 import { ApiError } from "../api.js";
 import { useSession } from "../session.js";
-import { Checkbox, ConfirmDialog, Field, PartialPrefixes, plural } from "../ui/index.js";
+import { Checkbox, ConfirmDialog, Field, PartialPrefixes, isPartial, plural } from "../ui/index.js";
 import { type AccessKey, KEYS_PATH, ROLES } from "./accesskey.js";
 
 const LIFETIME_DAYS = [1, 7, 30, 90, 365];
@@ -95,6 +95,7 @@ export function CreateKey(props: {
       name: name.trim(),
       role,
       prefixes,
+      partial_prefix: prefixes.some(isPartial),
       neighbor_proofs: neighborProofs && offersNeighborProofs,
       tenant,
       extend_tenant: asked?.isConfirmed ?? false,

@@ -8,6 +8,7 @@ import {
   ErrorState,
   Field,
   Loading,
+  isPartial,
   useChanges,
 } from "../ui/index.js";
 import { type Closure, CloseTenant, ClosureReport } from "./closure.js";
@@ -122,9 +123,11 @@ function CreateTenant({ onCreate, onClose }: { onCreate(name: string): void; onC
   // The ID lets the user confirm again after a lost response, although the name is then taken.
   const [creationId] = useState(() => crypto.getRandomValues(new Uint32Array(4)).join("-"));
   async function create(): Promise<void> {
+    const prefixes = toPrefixes(lines);
     const body = {
       name: name.trim(),
-      prefixes: toPrefixes(lines),
+      prefixes,
+      partial_prefix: prefixes.some(isPartial),
       if_absent: true,
       creation_id: creationId,
     };

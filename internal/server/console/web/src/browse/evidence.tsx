@@ -9,6 +9,7 @@ import {
   Field,
   Notice,
   PartialPrefixes,
+  isPartial,
   useAction,
 } from "../ui/index.js";
 import { Claim, Disclosure, describeKeys } from "../verify/claim.js";
@@ -32,6 +33,7 @@ export function EvidenceDialog({ query, onClose }: { query: Query; onClose(): vo
   const { verified, mayReadValues } = useLedger();
   const { key, prefix } = query;
   const bounds = key ? { start: key, end: afterKey(key) } : { prefix };
+  const prefixes = key ? [] : [new TextDecoder().decode(prefix)];
   const [history, setHistory] = useState(key !== undefined || query.view !== "keys");
   const [values, setValues] = useState(mayReadValues);
   const [neighbors, setNeighbors] = useState(false);
@@ -48,7 +50,8 @@ export function EvidenceDialog({ query, onClose }: { query: Query; onClose(): vo
     const lastMoment = isSnapshot ? includeShownSecond(end.trim()) : end;
     const { fromTime, toTime: endTime } = parsePeriod(from, lastMoment);
     const period = isSnapshot ? { asOfTime: endTime } : { fromTime, toTime: endTime };
-    const options = { ...bounds, ...period, history, values, totals, neighbors };
+    const partialPrefix = prefixes.some(isPartial);
+    const options = { ...bounds, ...period, partialPrefix, history, values, totals, neighbors };
     const evidence = await verified?.evidence({ ...options, signal: abort.signal });
     if (!evidence) return;
     const { asOfTime, toTime = asOfTime } = evidence.claim;
@@ -65,7 +68,7 @@ export function EvidenceDialog({ query, onClose }: { query: Query; onClose(): vo
           One file with the records of {describeKeys(bounds)}, and the ledger's signed statement
           that none is altered or missing. Anyone can check it offline.
         </p>
-        {!key && <PartialPrefixes prefixes={[new TextDecoder().decode(prefix)]} />}
+        <PartialPrefixes prefixes={prefixes} />
         <div>
           <Checkbox
             label="Every version, including deletes"

@@ -15,4 +15,4 @@ export { EmptyState, ErrorState, Loading, Notice } from "./states.js";
 export { usePaging } from "./paging.js";
 export { type Column, Table, classOf } from "./table.js";
 export { Bytes, Time, UserText } from "./text.js";
-export { PartialPrefixes } from "./partialprefix.js";
+export { PartialPrefixes, isPartial } from "./partialprefix.js";
