@@ -107,6 +107,7 @@ var accessMatrix = []struct{ request, body, in string }{
 	{"GET /v1/admin/keystore/backup", "", "backup admin"},
 	{"POST /v1/admin/subjects/describe", "{}", "admin"},
 	{"POST /v1/admin/subjects/erase", "{}", "admin"},
+	{"POST /v1/admin/subjects/plaintext", "{}", "admin"},
 	{"POST /v1/admin/subjects/hold", "{}", "admin"},
 	{"POST /v1/admin/subjects/release", "{}", "admin"},
 	{"POST /v1/admin/subjects/replay", "{}", "admin"},

@@ -230,6 +230,8 @@ func (h subjectHandler) routes() []routeSpec {
 			needs: anyOf(access.Administer, access.ManageSubjects), audit: AuditAdmin},
 		{pattern: "POST /v1/admin/subjects/erase", class: classAdmin, handler: on(subjectHandler.eraseSubject),
 			needs: anyOf(access.Administer, access.ManageSubjects), audit: AuditAdmin, writes: true, finishes: true},
+		{pattern: "POST /v1/admin/subjects/plaintext", class: classAdmin, handler: on(subjectHandler.continuePlaintextSearch),
+			needs: anyOf(access.Administer, access.ManageSubjects), audit: AuditAdmin, member: true},
 		{pattern: "POST /v1/admin/subjects/hold", class: classAdmin, handler: on(subjectHandler.holdSubject),
 			needs: anyOf(access.Administer, access.ManageSubjects), audit: AuditAdmin, writes: true, finishes: true},
 		{pattern: "POST /v1/admin/subjects/release", class: classAdmin, handler: on(subjectHandler.releaseSubject),

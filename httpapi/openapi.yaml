@@ -1455,6 +1455,25 @@ paths:
           content:
             application/json: {schema: {$ref: '#/components/schemas/SubjectStatus'}}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/subjects/plaintext:
+    post:
+      operationId: continuePlaintextSearch
+      summary: Continue the count of the plaintext that an erasure has left
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [cursor]
+              properties:
+                cursor: {type: string, description: The `next` of the preceding part.}
+      responses:
+        '200':
+          description: The next part.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Plaintext'}}
+        default: {$ref: '#/components/responses/Problem'}
   /v1/admin/subjects/hold:
     post:
       operationId: holdSubject
@@ -1650,6 +1669,7 @@ paths:
                   held: {type: array, items: {type: string}, description: The ids of the subjects that a legal hold keeps readable.}
                   other_subjects: {type: array, items: {type: string}, description: "The ids of readable subjects that are not the tenant's."}
                   unencrypted: {type: integer, format: int64, description: The puts without a subject.}
+                  plaintext: {$ref: '#/components/schemas/Plaintext'}
                   tenant_hold: {type: boolean, description: 'Present if the whole tenant is held, so that nothing was erased.'}
                   remains: {$ref: '#/components/schemas/Remains'}
                   next: {type: string, description: Repeat the request with this cursor.}
@@ -2636,6 +2656,27 @@ components:
         late: {type: integer, minimum: 0, description: Those of them with values that are readable past their date.}
         paused: {type: boolean}
         stalled_until: {type: string, format: date-time, description: "Present while a wrong clock has left the ledger's time ahead."}
+    Plaintext:
+      type: object
+      description: >-
+        The puts without a subject under the keys that have had an erased subject. They stay readable. Add up the parts. The
+        clients fail if any part has a `count` or is `incomplete`, and so should other callers. Replays and expiry have none.
+      required: [count, examples]
+      properties:
+        count: {type: integer, format: int64, minimum: 0}
+        examples:
+          type: array
+          description: Up to 10 of the versions, under keys that the caller may list.
+          items:
+            type: object
+            required: [seq, key, subject_id]
+            properties:
+              seq: {type: integer, format: int64, minimum: 0}
+              key: {type: string, description: For display. Invalid UTF-8 is replaced.}
+              subject_id: {$ref: '#/components/schemas/SubjectID'}
+        searched_from: {type: integer, format: int64, minimum: 0, description: The subject's values before this seq were skipped. See `scan_older`.}
+        incomplete: {type: string, description: "Why the search has failed, so that there may be more."}
+        next: {type: string, description: Only after an erasure. Send this cursor to /v1/admin/subjects/plaintext for the next part.}
     Remains:
       type: object
       description: What stays readable after an erasure, a closing or an expiry.
@@ -2902,6 +2943,7 @@ components:
         subject_id: {$ref: '#/components/schemas/SubjectID'}
         namesakes: {type: boolean, description: Only for describe. Also find the other subjects of this name even if this one is unknown.}
         writer_prefixes: {type: boolean, description: Only for describe. Also find the writers whose values an erasure would reach.}
+        scan_older: {type: boolean, description: Only for erase. Also search the segments from before feature level 7 for plaintext.}
         all_prefixes:
           type: boolean
           description: >-
@@ -2931,6 +2973,7 @@ components:
         was_erased: {type: boolean, description: Present with expired if the person was also erased at an earlier time.}
         marker: {type: string, enum: [tenant, periods], description: "Marks a status that a replay needs, but that is no person's: a tenant's hold, or the count of expiry periods."}
         remains: {$ref: '#/components/schemas/Remains'}
+        plaintext: {$ref: '#/components/schemas/Plaintext'}
         pending_reason: {type: string, description: Why the keys are not destroyed yet.}
         destroy_at: {type: string, format: date-time, description: 'When they will be destroyed, if that is known.'}
         live_keys: {type: integer, format: int64, minimum: 0}

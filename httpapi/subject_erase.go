@@ -3,9 +3,11 @@ package httpapi
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/server/privacy"
+	"github.com/scribe-ledger/scribe/internal/server/request"
 )
 
 // An erasureJSON is the response to an erasure or a replay.
@@ -39,6 +41,35 @@ func (h subjectHandler) eraseSubject(c *call) error {
 		}
 		return out, nil
 	})
+}
+
+// maxPlaintextCursorBody is large enough for a cursor that names a subject in each of 30,000 tenants.
+const maxPlaintextCursorBody = 1 << 20
+
+// continuePlaintextSearch serves POST /v1/admin/subjects/plaintext. The cursor is in the body because it
+// names all subjects of the erasure.
+func (h subjectHandler) continuePlaintextSearch(c *call) error {
+	body, err := readJSONBody(c, maxPlaintextCursorBody)
+	if err != nil {
+		return err
+	}
+	var cursor string
+	err = request.DecodeObject(body, func(s *request.Scanner, name string) (known bool, err error) {
+		if name != "cursor" {
+			return false, nil
+		}
+		cursor, err = s.Text()
+		return true, err
+	})
+	if err != nil {
+		return err
+	}
+
+	part, err := newPrivacyService(c).ContinuePlaintextSearch(cursor)
+	if err != nil {
+		return err
+	}
+	return c.resp.encodeJSON(http.StatusOK, part)
 }
 
 // rejectsPendingReceipt reports whether a client may take a "receipt" that is not complete for a false

@@ -3,10 +3,9 @@ package httpapi
 import (
 	"math"
 
-	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/server/feed"
+	"github.com/scribe-ledger/scribe/internal/server/privacy"
 	"github.com/scribe-ledger/scribe/ledger"
-	"github.com/scribe-ledger/scribe/tlog"
 )
 
 // maxSearchedVersions limits one search of a key's history, because a page cannot end within it.
@@ -50,7 +49,7 @@ func (s *plaintextSearch) isSelected(e *ledger.Entry) (bool, error) {
 	}
 	key := plaintextKey{seq: e.Seq}
 	verdict, err := s.searchHistory(e.Key, math.MaxUint64, func(version *ledger.Entry) bool {
-		if isPlaintextPut(version) {
+		if privacy.IsPlaintextPut(version) {
 			key.versions++
 		}
 		return false // The count needs every version.
@@ -82,11 +81,6 @@ func (s *plaintextSearch) addCountHeader(end uint64) {
 		total += key.versions
 	}
 	s.records.c.resp.head.addUint("X-Scribe-Plaintext-Versions", total)
-}
-
-func isPlaintextPut(e *ledger.Entry) bool {
-	_, hasSubject := erasure.ParseEnvelope(e.ContentType)
-	return e.Op == tlog.OpPut && !hasSubject
 }
 
 // A historyVerdict is the result of searching a key's history for a version.

@@ -44,6 +44,8 @@ func readSubjectRequest(c *call, isReplay bool) (*privacy.Target, error) {
 			r.WantsWriterPrefixes, err = s.Boolean()
 		case name == "all_prefixes" && strings.HasSuffix(c.req.URL.Path, "/erase"):
 			r.AllPrefixes, err = s.Boolean()
+		case name == "scan_older" && strings.HasSuffix(c.req.URL.Path, "/erase"):
+			r.ScansOlder, err = s.Boolean()
 		case name == "subject_id":
 			identifiers++
 			r.ID, err = scanSubjectID(s)

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 	"strconv"
-	"time"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
@@ -23,6 +22,7 @@ type ClosingPart struct {
 	Held        []erasure.SubjectID `json:"held"`
 	Others      []erasure.SubjectID `json:"other_subjects"`
 	Unencrypted uint64              `json:"unencrypted"`
+	Plaintext   *Plaintext          `json:"plaintext"` // those of them whose keys have had a subject
 	TenantHold  bool                `json:"tenant_hold,omitempty"`
 	Remains     *Remains            `json:"remains"`
 	Next        string              `json:"next,omitempty"`
@@ -61,7 +61,6 @@ func (s *Service) CloseTenant(name string, from uint64) (*ClosingPart, error) {
 func (s *Service) eraseSubjects(t *access.Tenant, from uint64) (*ClosingPart, error) {
 	ctx, cancel := s.Caller.WaitContext()
 	defer cancel()
-	deadline, _ := ctx.Deadline()
 	if s.Keys != nil && from == 0 {
 		// A value that was admitted before the closing must not be appended after the walk.
 		if err := s.Keys.RestartWrites(ctx); err != nil {
@@ -70,23 +69,37 @@ func (s *Service) eraseSubjects(t *access.Tenant, from uint64) (*ClosingPart, er
 	}
 	part := &ClosingPart{Held: []erasure.SubjectID{}, Others: []erasure.SubjectID{}}
 	table := s.Caller.Table()
+	isTenants := func(e *ledger.Entry) bool {
+		owner := table.TenantOf(e.Key)
+		return owner == t.Name || owner == ""
+	}
+	// Every subject counts, also one that is erased already, so that a repeated closing has the same result.
+	plaintext := s.newPlaintextCounter(func(uint64, erasure.SubjectID) bool { return true })
+	part.Plaintext = plaintext.found
+
 	end := s.Ledger.NextSeq()
 	next, err := s.walkTenant(tenantWalk{
 		tenant:   t,
 		from:     from,
 		end:      end,
-		stop:     time.Now().Add(time.Until(deadline) / 4),
+		stop:     quarterOfDeadline(ctx),
 		isEnough: func(keys int) bool { return keys == maxClosingKeys },
 		visitUnencrypted: func(e *ledger.Entry) {
-			if owner := table.TenantOf(e.Key); owner == t.Name || owner == "" {
+			if isTenants(e) {
 				part.Unencrypted++
 			}
 		},
 		visitEncrypted: func(e *ledger.Entry, key erasure.KeyID, isNewKey bool) error {
-			if !isNewKey {
-				return nil
+			if isNewKey {
+				if err := s.eraseIfOwn(ctx, t.Name, table.TenantOf(e.Key), key, part); err != nil {
+					return err
+				}
 			}
-			return s.eraseIfOwn(ctx, t.Name, table.TenantOf(e.Key), key, part)
+			// The search comes last, so that a long history cannot use up the time of an erasure.
+			if isTenants(e) {
+				plaintext.addKey(ctx, e, key.Subject)
+			}
+			return nil
 		},
 	})
 	if err != nil {

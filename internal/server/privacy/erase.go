@@ -26,6 +26,7 @@ func (s *Service) Erase(ctx context.Context, target *Target) (Erasure, error) {
 		prefixes = t.Prefixes
 	}
 	out.Remains = s.describeRemains(prefixes)
+	out.Plaintext = s.startPlaintextSearch(out.covered, target.ScansOlder)
 	return out, nil
 }
 
@@ -60,10 +61,17 @@ func (s *Service) eraseReached(ctx context.Context, target *Target, left *Namesa
 	left.Subjects = slices.DeleteFunc(left.Subjects, func(n namesake) bool {
 		return slices.ContainsFunc(targets, func(erased namesake) bool { return erased.ID == n.ID })
 	})
+
 	if facts.isBareName && facts.allPrefixes {
-		for _, n := range slices.Concat(left.shared, left.erased) {
+		// A retry skips the erasures that are complete, but its response must still cover them.
+		targets = slices.Concat(left.shared, left.erased)
+		for _, n := range targets {
 			out.Reached = append(out.Reached, reachedSubject{n.ID, n.Tenant})
 		}
+	}
+	out.covered = []erasure.SubjectID{target.ID}
+	for _, n := range targets {
+		out.covered = append(out.covered, n.ID)
 	}
 	return out, nil
 }

@@ -75,8 +75,7 @@ func selectExpiringTenants(table *access.Table, asked ExpiryRequest) (names []st
 func (r *expiryRun) serve(names []string, cursorText string) (err error) {
 	ctx, cancel := r.Caller.WaitContext()
 	defer cancel()
-	deadline, _ := ctx.Deadline()
-	r.stop = time.Now().Add(time.Until(deadline) / 4)
+	r.stop = quarterOfDeadline(ctx)
 	if err := r.CheckWritable(); err != nil {
 		return err
 	}

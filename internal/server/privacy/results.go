@@ -60,8 +60,12 @@ type Erasure struct {
 	Reached []reachedSubject `json:"reached,omitempty"` // all of them, with all_prefixes
 	Left    *NamesakeReport  `json:"left,omitempty"`
 	Remains *Remains         `json:"remains,omitempty"`
+	// Plaintext is nil for a replay, whose caller has already learned of it from the erasure.
+	Plaintext *Plaintext `json:"plaintext,omitempty"`
 
 	Salt erasure.Salt `json:"-"` // of the subject's name
+
+	covered []erasure.SubjectID // all subjects that this request, or the one that it repeats, has erased
 }
 
 // newErasure returns the response for the result of an erasure, or its error.

@@ -24,6 +24,11 @@ const maxStepSeqs = 1 << 21
 // A SubjectSet is a set of subject ids.
 type SubjectSet map[[16]byte]bool
 
+// sorted returns the ids in the order in which consecutive lookups share the tiles of a subject index.
+func (set SubjectSet) sorted() [][16]byte {
+	return slices.SortedFunc(maps.Keys(set), func(a, b [16]byte) int { return bytes.Compare(a[:], b[:]) })
+}
+
 // A Search finds out which subjects have a value that the caller may see. That decides whose
 // statuses and erasures a tenant learns of. The search usually reads one entry for each subject that
 // it finds. In a segment without a subject index, it reads all selected entries.
@@ -117,9 +122,7 @@ func (s *Search) searchSeqs(p searchPass, from, end uint64) error {
 
 // runStep reads a limited number of entries in [from, end), and returns the seq at which to continue.
 func (s *Search) runStep(p searchPass, from, end uint64) (next uint64, _ error) {
-	// In this order, consecutive lookups share the tiles of a subject index.
-	ids := slices.SortedFunc(maps.Keys(p.pending), func(a, b [16]byte) int { return bytes.Compare(a[:], b[:]) })
-	walk := p.openWalk(s.Ledger, ids, s.Only, from, end, true)
+	walk := p.openWalk(s.Ledger, p.pending.sorted(), s.Only, from, end, true)
 	defer walk.Close()
 	for n := 0; len(p.pending) > 0 && walk.Next(); n++ {
 		e := walk.Entry()
@@ -191,6 +194,12 @@ func SelectPrefixes(prefixes ...string) *ledger.Selection {
 		}
 	}
 	return only
+}
+
+// quarterOfDeadline returns the time at which a quarter of the time that ctx has left is over.
+func quarterOfDeadline(ctx context.Context) time.Time {
+	deadline, _ := ctx.Deadline()
+	return time.Now().Add(time.Until(deadline) / 4)
 }
 
 // halveDeadline returns a context with half of the time that ctx has left.

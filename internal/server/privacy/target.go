@@ -25,6 +25,7 @@ type Target struct {
 	WantsNamesakes      bool
 	WantsWriterPrefixes bool
 	AllPrefixes         bool // an erasure may reach the values of several writers or tenants
+	ScansOlder          bool // the search for plaintext also reads the segments that have no subject index
 
 	salt         erasure.Salt               // of Name
 	unknown      error                      // subject.ErrUnknown, if the key store that replaces a lost one does not know Name

@@ -52,7 +52,7 @@ var stateRoutes = []struct {
 	{needsCurrentKeys, "backup admin", "POST /v1/admin/backup, POST /v1/admin/backup/complete, GET /v1/admin/subjects, GET /v1/admin/keystore/backup"},
 	{needsCurrentKeys, "admin", `POST /v1/admin/signing/rotate, GET /v1/admin/reconcile, POST /v1/admin/reconcile,
 		POST /v1/admin/indexes, DELETE /v1/admin/indexes/{name}, PUT /v1/accounts, DELETE /v1/accounts,
-		POST /v1/admin/subjects/describe, POST /v1/admin/subjects/erase, POST /v1/admin/subjects/hold,
+		POST /v1/admin/subjects/describe, POST /v1/admin/subjects/erase, POST /v1/admin/subjects/plaintext, POST /v1/admin/subjects/hold,
 		POST /v1/admin/subjects/release, POST /v1/admin/subjects/replay, POST /v1/admin/keystore/restore,
 		POST /v1/admin/keystore/rotate, POST /v1/admin/keystore/sweep, POST /v1/admin/keystore/loss, POST /v1/admin/stores/take,
 		GET /v1/admin/stores, POST /v1/admin/checklist, POST /v1/admin/expiry/resume,
