@@ -126,6 +126,8 @@ type TenantClosure struct {
 	OtherSubjects []string `json:"other_subjects"`
 	Unencrypted   uint64   `json:"unencrypted"` // puts without a subject, which cannot be erased
 	Complete      bool     `json:"complete"`    // Held and OtherSubjects are empty
+	// Plaintext counts those of the Unencrypted puts whose keys have had a subject.
+	Plaintext Plaintext `json:"plaintext"`
 
 	TenantHold bool     `json:"tenant_hold,omitempty"` // the whole tenant is under a legal hold
 	Remains    *Remains `json:"remains,omitempty"`     // what is readable even if the closing is complete
@@ -134,32 +136,59 @@ type TenantClosure struct {
 // CloseTenant revokes a tenant's access keys, rejects further puts under its prefixes, and erases its
 // subjects, except those under a legal hold. It cannot be undone. After an error, or after releasing a hold,
 // call it again.
+//
+// If a key that has had a subject also has versions without one, or if the search for those fails,
+// CloseTenant closes the tenant and returns the result with a [*PlaintextError], which also has it.
 func (c *Client) CloseTenant(ctx context.Context, name string) (TenantClosure, error) {
-	return c.CloseTenantWithProgress(ctx, name, nil)
+	return c.CloseTenantWithOptions(ctx, name, CloseTenantOptions{})
 }
 
 // CloseTenantWithProgress is like CloseTenant. After each request, it calls progress, unless that is
 // nil, with the number of subjects erased so far.
 func (c *Client) CloseTenantWithProgress(ctx context.Context, name string, progress func(erased int)) (TenantClosure, error) {
-	out := TenantClosure{Held: []string{}, OtherSubjects: []string{}}
+	return c.CloseTenantWithOptions(ctx, name, CloseTenantOptions{Progress: progress})
+}
+
+// CloseTenantOptions configures [Client.CloseTenantWithOptions].
+type CloseTenantOptions struct {
+	// AcceptPlaintext prevents a *PlaintextError. TenantClosure.Plaintext still has the count.
+	AcceptPlaintext bool
+	Progress        func(erased int) // see [Client.CloseTenantWithProgress]
+}
+
+// CloseTenantWithOptions is like [Client.CloseTenant], with options.
+func (c *Client) CloseTenantWithOptions(ctx context.Context, name string, o CloseTenantOptions) (TenantClosure, error) {
+	out := TenantClosure{Held: []string{}, OtherSubjects: []string{}, Plaintext: Plaintext{Examples: []PlaintextVersion{}}}
 	err := followCursor(keyPath(tenantsPath+"/", name)+"/close", func(target string) (string, error) {
 		var part struct {
 			TenantClosure
-			Next string `json:"next"`
+			Plaintext *plaintextPart `json:"plaintext"`
+			Next      string         `json:"next"`
 		}
-		err := c.changeJSON(ctx, http.MethodPost, target, nil, &part)
+		if err := c.changeJSON(ctx, http.MethodPost, target, nil, &part); err != nil {
+			return "", err
+		}
+
 		out.Erased, out.Pending, out.Unencrypted = out.Erased+part.Erased, out.Pending+part.Pending, out.Unencrypted+part.Unencrypted
 		out.Held = uniteIDs(out.Held, part.Held)
 		out.OtherSubjects = uniteIDs(out.OtherSubjects, part.OtherSubjects)
 		out.TenantHold = out.TenantHold || part.TenantHold
 		out.Remains = part.Remains
-		if progress != nil {
-			progress(out.Erased)
+		out.Plaintext.add(part.Plaintext)
+		if o.Progress != nil {
+			o.Progress(out.Erased)
 		}
-		return part.Next, err
+		return part.Next, nil
 	})
-	out.Complete = err == nil && len(out.Held)+len(out.OtherSubjects) == 0
-	return out, err
+	if err != nil {
+		return out, err
+	}
+
+	out.Complete = len(out.Held)+len(out.OtherSubjects) == 0
+	if out.Plaintext.mayRemain() && !o.AcceptPlaintext {
+		return out, &PlaintextError{Plaintext: out.Plaintext, Closure: &out}
+	}
+	return out, nil
 }
 
 // followCursor calls fetch with path, and then with each cursor that it returns, until that is empty.

@@ -47,7 +47,7 @@
 // To erase personal data:
 //
 //   - Erase a subject, and prove it: [Client.Erase], [Client.EraseAllPrefixes],
-//     [Client.ErasureReceipt].
+//     [Client.EraseWithOptions], [Client.ErasureReceipt].
 //   - Find subjects and their data: [Client.Subjects], [Client.DescribeSubject],
 //     [Client.SubjectRecords], [Client.FindNamesakes], [Client.FindWriterPrefixes].
 //   - Prevent an erasure with a legal hold: [Client.Hold], [Client.Release], [Client.HeldSubjects].
@@ -86,7 +86,8 @@
 //     [Client.RevokeKey].
 //   - Manage tenants: [Client.CreateTenant], [Client.CreateTenantIfAbsent],
 //     [Client.CreateTenantWithOptions], [Client.Tenant], [Client.Tenants], [Client.HoldTenant],
-//     [Client.ReleaseTenant], [Client.CloseTenant], [Client.CloseTenantWithProgress].
+//     [Client.ReleaseTenant], [Client.CloseTenant], [Client.CloseTenantWithProgress],
+//     [Client.CloseTenantWithOptions].
 //   - Expire values: [Client.SetRetention], [Client.ShortenRetention], [Client.Retentions],
 //     [Client.Expire], [Client.ResumeExpiry].
 //   - Rotate the ledger's own keys: [Client.RotateSigningKey], [Client.RotateMasterKey].

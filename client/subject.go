@@ -72,6 +72,10 @@ var ErrNoReceipt = errors.New("the subject was erased, but no member can sign a 
 // CodeSubjectAmbiguous or CodeLegalHold, in which case it has changed nothing. After an
 // *OutcomeUnknownError, call it again. Check [ErasureReceipt.Left] for values that remain readable.
 //
+// If the subject's keys have versions without a subject, which stay readable, or if the search for those
+// fails, Erase erases the subject and returns the receipt with a [*PlaintextError], which also has it. To
+// accept such versions, use [Client.EraseWithOptions].
+//
 // A name without a tenant also reaches the one tenant's subject that access keys without a tenant have
 // written under that name. If there are several, or if the values are under the prefixes of several
 // writers, the name may stand for different people. Erase then fails with CodeSubjectAmbiguous; use
@@ -81,7 +85,7 @@ var ErrNoReceipt = errors.New("the subject was erased, but no member can sign a 
 // than every entry that the client knew of. If it is not Complete, the values are erased, and the
 // cluster destroys the keys later: at DestroyAt, or when its key store responds again.
 func (c *Client) Erase(ctx context.Context, s Subject) (*ErasureReceipt, error) {
-	return c.erase(ctx, s, false)
+	return c.EraseWithOptions(ctx, s, EraseOptions{})
 }
 
 // EraseAllPrefixes is like [Client.Erase], but states that the subject is one person under the prefixes
@@ -93,11 +97,21 @@ func (c *Client) Erase(ctx context.Context, s Subject) (*ErasureReceipt, error) 
 // The receipt is for one of the subjects, and is Complete only if all erasures are.
 // [ErasureReceipt.Reached] has the ids for [Client.ErasureReceipt].
 func (c *Client) EraseAllPrefixes(ctx context.Context, s Subject) (*ErasureReceipt, error) {
-	return c.erase(ctx, s, true)
+	return c.EraseWithOptions(ctx, s, EraseOptions{AllPrefixes: true})
 }
 
-// erase requests the erasure of s, and verifies that the receipt is the result of that request.
-func (c *Client) erase(ctx context.Context, s Subject, allPrefixes bool) (*ErasureReceipt, error) {
+// EraseOptions configures [Client.EraseWithOptions].
+type EraseOptions struct {
+	AllPrefixes bool // see [Client.EraseAllPrefixes]
+	// AcceptPlaintext prevents a *PlaintextError. ErasureReceipt.Plaintext still has the count.
+	AcceptPlaintext bool
+	// ScanOlder extends the search for plaintext to the segments from before feature level 7, which the
+	// server must read in full.
+	ScanOlder bool
+}
+
+// EraseWithOptions is like [Client.Erase], with options.
+func (c *Client) EraseWithOptions(ctx context.Context, s Subject, o EraseOptions) (*ErasureReceipt, error) {
 	if err := s.check(); err != nil {
 		return nil, err
 	}
@@ -105,13 +119,15 @@ func (c *Client) erase(ctx context.Context, s Subject, allPrefixes bool) (*Erasu
 	request := struct {
 		Subject
 		AllPrefixes bool `json:"all_prefixes,omitempty"`
-	}{s, allPrefixes}
+		ScanOlder   bool `json:"scan_older,omitempty"`
+	}{s, o.AllPrefixes, o.ScanOlder}
 	var w struct {
 		Reached []Subject `json:"reached"`
 		SubjectStatus
-		Receipt json.RawMessage `json:"receipt"`
-		Left    *Namesakes      `json:"left"`
-		Remains *Remains        `json:"remains"`
+		Receipt   json.RawMessage `json:"receipt"`
+		Left      *Namesakes      `json:"left"`
+		Remains   *Remains        `json:"remains"`
+		Plaintext *plaintextPart  `json:"plaintext"`
 	}
 	known := c.own.knownSize()
 	if err := c.postErasure(ctx, subjectsPath+"/erase", request, true, &w); err != nil {
@@ -152,6 +168,11 @@ func (c *Client) erase(ctx context.Context, s Subject, allPrefixes bool) (*Erasu
 	r.Left, r.Tenant, r.Reached = w.Left, w.Tenant, w.Reached
 	r.Remains = w.Remains
 	c.embedKeyChain(ctx, &r.Checkpoint, &r.document)
+
+	r.Plaintext = c.finishPlaintextSearch(ctx, w.Plaintext)
+	if r.Plaintext.mayRemain() && !o.AcceptPlaintext {
+		return r, &PlaintextError{Plaintext: *r.Plaintext, Receipt: r}
+	}
 	return r, nil
 }
 

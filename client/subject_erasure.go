@@ -45,8 +45,9 @@ type ErasureReceipt struct {
 	// Reached has the ID and Tenant of each tenant's subject that [Client.EraseAllPrefixes] has covered. It
 	// is a claim too.
 	Reached []Subject
-	// Remains describes what stays readable. Only an erasure sets it, and it is a claim too.
-	Remains *Remains
+	// Remains and Plaintext describe what stays readable. Only an erasure sets them, and they are claims too.
+	Remains   *Remains
+	Plaintext *Plaintext
 
 	document      string
 	isFromArchive bool // an archive reader has served it, so it may lack a later erasure

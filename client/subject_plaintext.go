@@ -1,9 +1,111 @@
 package client
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"iter"
 )
+
+// maxPlaintextExamples limits Plaintext.Examples.
+const maxPlaintextExamples = 10
+
+// Plaintext counts the versions that an erasure or a closing leaves readable: the puts without a subject,
+// under the keys that have had an erased subject. It is the server's claim.
+type Plaintext struct {
+	Count    int                `json:"count"`
+	Examples []PlaintextVersion `json:"examples"` // up to 10, of keys that the caller may list
+	// SearchedFrom is the seq before which the subject's values were skipped; see EraseOptions.ScanOlder.
+	SearchedFrom uint64 `json:"searched_from,omitempty"`
+	// Incomplete, unless it is empty, states why the search has failed. Count is then a lower bound.
+	Incomplete string `json:"incomplete,omitempty"`
+}
+
+// A PlaintextVersion is a put that no erasure affects.
+type PlaintextVersion struct {
+	Seq       uint64 `json:"seq"`
+	Key       string `json:"key"`        // for display: invalid UTF-8 is replaced
+	SubjectID string `json:"subject_id"` // that the key has had, for [Client.PlaintextVersions]
+}
+
+// A PlaintextError indicates that an erasure or a closing has taken effect, but leaves versions in
+// plaintext, or that the search for them has failed. The option AcceptPlaintext accepts both.
+type PlaintextError struct {
+	Plaintext Plaintext
+	Receipt   *ErasureReceipt // of an erasure, verified
+	Closure   *TenantClosure  // of a closing
+}
+
+func (e *PlaintextError) Error() string {
+	done := "the subject was erased"
+	if e.Closure != nil {
+		done = "the tenant was closed"
+	}
+
+	if e.Plaintext.Count == 0 {
+		return fmt.Sprintf("%s, but the search for versions in plaintext failed: %s; try again, or use the option AcceptPlaintext",
+			done, e.Plaintext.Incomplete)
+	}
+	versions := "versions"
+	if e.Plaintext.Count == 1 {
+		versions = "version"
+	}
+	return fmt.Sprintf("%s, but keys that had a subject still have %d %s in plaintext, which nothing can remove; "+
+		"to accept that, use the option AcceptPlaintext", done, e.Plaintext.Count, versions)
+}
+
+// mayRemain reports whether the search has found plaintext, or could not rule it out.
+func (p *Plaintext) mayRemain() bool { return p.Count > 0 || p.Incomplete != "" }
+
+// A plaintextPart is the count in one response.
+type plaintextPart struct {
+	Plaintext
+	Next string `json:"next"`
+}
+
+// add adds the part of one response, which is nil if the response has none.
+func (p *Plaintext) add(part *plaintextPart) {
+	if part == nil {
+		// The absence of a count must not pass for a count of 0.
+		p.Incomplete = "the node does not count plaintext, and must be upgraded"
+		return
+	}
+
+	p.Count += part.Count
+	p.Examples = append(p.Examples, part.Examples...)
+	p.Examples = p.Examples[:min(len(p.Examples), maxPlaintextExamples)]
+	p.SearchedFrom = max(p.SearchedFrom, part.SearchedFrom)
+	p.Incomplete = cmp.Or(p.Incomplete, sanitizeText(part.Incomplete))
+}
+
+// finishPlaintextSearch returns the sum of the part that came with an erasure and of all that follow it.
+// The erasure has succeeded, so an error only makes the sum incomplete.
+func (c *Client) finishPlaintextSearch(ctx context.Context, part *plaintextPart) *Plaintext {
+	sum := &Plaintext{Examples: []PlaintextVersion{}}
+	sum.add(part)
+	for part != nil && part.Next != "" {
+		var err error
+		part, err = c.fetchPlaintextPart(ctx, part.Next)
+		if err != nil {
+			sum.Incomplete = err.Error()
+			break
+		}
+		sum.add(part)
+	}
+	return sum
+}
+
+func (c *Client) fetchPlaintextPart(ctx context.Context, cursor string) (*plaintextPart, error) {
+	const path = subjectsPath + "/plaintext"
+	part := new(plaintextPart)
+	if err := c.postErasure(ctx, path, map[string]string{"cursor": cursor}, false, part); err != nil {
+		return nil, err
+	}
+	if part.Next == cursor {
+		return nil, &ProtocolError{Path: path, Problem: "the cursor does not advance"}
+	}
+	return part, nil
+}
 
 // PlaintextVersions iterates over the puts that no erasure of a subject affects, because they have
 // no subject, although another version of their key has this one. It omits their values. With

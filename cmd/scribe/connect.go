@@ -281,7 +281,8 @@ func (cn *connector) selectLogin(r *target) (l savedLogin, err error) {
 
 // optionsAsFlags rewrites a message of package client for the command line.
 var optionsAsFlags = strings.NewReplacer("Options.SignedAnswers", "--signed-answers", "Options.AnswerLog", "--answer-log",
-	"Options.Verifiers", "--verifier-key", "set all_prefixes", "add --all-prefixes", "the option AllowIncomplete", "--allow-incomplete")
+	"Options.Verifiers", "--verifier-key", "set all_prefixes", "add --all-prefixes", "the option AllowIncomplete", "--allow-incomplete",
+	"the option AcceptPlaintext", "--accept-plaintext")
 
 // newHintPrinter returns a function for client.Options.Hint. It prints only the first hint about a query,
 // and any warning about the answer log or about unreadable times and paths.

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 	"time"
 
@@ -29,12 +28,11 @@ type eraseCmd struct {
 	out    *printer
 	exit   *exitPolicy
 
-	subject          subjectFlags
-	yes, allPrefixes bool
-	scansOlder       bool
-	acceptsPlaintext bool
-	output, replay   string
-	trust            trustFlags
+	subject        subjectFlags
+	yes            bool
+	opts           client.EraseOptions
+	output, replay string
+	trust          trustFlags
 }
 
 func newEraseCommand(run *runner, env *environment, prompt *prompter, out *printer, exit *exitPolicy) *cobra.Command {
@@ -87,9 +85,9 @@ ledger is rejected.`,
 	}
 	ec.subject.addFlags(cmd)
 	cmd.Flags().BoolVarP(&ec.yes, "yes", "y", false, "do not count the entries or ask for confirmation")
-	cmd.Flags().BoolVar(&ec.allPrefixes, "all-prefixes", false, "erase even if the values are under the prefixes of several writers or tenants")
-	cmd.Flags().BoolVar(&ec.acceptsPlaintext, "accept-plaintext", false, "succeed even if the subject's keys have versions in plaintext")
-	cmd.Flags().BoolVar(&ec.scansOlder, "scan-older", false, "also search the segments from before feature level 7, which are read in full")
+	cmd.Flags().BoolVar(&ec.opts.AllPrefixes, "all-prefixes", false, "erase even if the values are under the prefixes of several writers or tenants")
+	cmd.Flags().BoolVar(&ec.opts.AcceptPlaintext, "accept-plaintext", false, "succeed even if the subject's keys have versions in plaintext")
+	cmd.Flags().BoolVar(&ec.opts.ScanOlder, "scan-older", false, "also search the segments from before feature level 7, which are read in full")
 	cmd.Flags().StringVarP(&ec.output, "output", "o", "", "write the receipt to `FILE`")
 	cmd.Flags().StringVar(&ec.replay, "replay", "", "repeat the erasures and holds listed in `FILE`")
 	ec.trust.addFlags(cmd)
@@ -133,7 +131,7 @@ func (ec *eraseCmd) warnOfWriters(ctx context.Context, c *client.Client, subject
 		places = append(places, fmt.Sprintf("%s (%.80s)", humanize.Key(p.Prefix), humanize.Line(strings.Join(p.Writers, " "))))
 	}
 	text := "the subject has values under the prefixes of several writers, such as " + strings.Join(places, ", ")
-	if !ec.allPrefixes {
+	if !ec.opts.AllPrefixes {
 		text += "; the erasure needs --all-prefixes"
 	}
 	fmt.Fprintln(ec.env.stderr, "scribe: erase: "+text)
@@ -149,48 +147,25 @@ func (ec *eraseCmd) eraseSubject(ctx context.Context, c *client.Client, subject 
 	if err := ec.trust.applyAndCheck(ctx, ec.env, ec.exit, c); err != nil {
 		return err
 	}
-	r, err := ec.sendErasure(ctx, c, subject)
-	if errors.As(err, new(*client.OutcomeUnknownError)) {
-		return fmt.Errorf("%w; it is safe to run the command again", err)
-	} else if err != nil {
-		return err
+	r, erasureErr := c.EraseWithOptions(ctx, subject, ec.opts)
+	if errors.As(erasureErr, new(*client.OutcomeUnknownError)) {
+		return fmt.Errorf("%w; it is safe to run the command again", erasureErr)
 	}
+	if erasureErr != nil && !leavesPlaintext(erasureErr) {
+		return erasureErr
+	}
+
 	if err := ec.out.saveReceipt(r, ec.output); err != nil {
 		return fmt.Errorf("the subject was erased, but its receipt was not saved: %w; run the command again for another", err)
 	}
 	// The summary of r.Remains would repeat the indexes, which have lines of their own below.
 	fmt.Fprintln(ec.env.stderr, "scribe: erase: the keys, sizes, times and writers of the subject's entries remain readable")
 	fmt.Fprintln(ec.env.stderr, "scribe: erase: a backup keeps the subject's keys until the next scribe backup to its location")
-	erased := []string{r.SubjectID}
-	for _, reached := range r.Reached {
-		if reached.ID != r.SubjectID {
-			erased = append(erased, reached.ID)
-		}
-	}
-	if r.Tenant != "" && len(r.Reached) == 0 {
-		reached, err := c.DescribeSubject(ctx, client.Subject{Name: subject.Name, Tenant: r.Tenant})
-		if err != nil {
-			return fmt.Errorf("the subject was erased, but what it leaves is unknown: %w; run the command again", err)
-		}
-		erased = slices.Compact(append(erased, reached.ID))
-	}
-	if ec.scansOlder && r.Left != nil && r.Left.Incomplete != "" && subject.Name != "" && (subject.Tenant != "" || whoAmI(ctx, c).Tenant != "") {
+	if ec.opts.ScanOlder && r.Left != nil && r.Left.Incomplete != "" && subject.Name != "" && (subject.Tenant != "" || whoAmI(ctx, c).Tenant != "") {
 		r.Left = cmp.Or(scanForNamesake(ctx, c, subject, r.SubjectID), r.Left)
 	}
-	plaintext := findPlaintext(ctx, c, erased, r.Remains, ec.scansOlder)
-	err = ec.out.printErasure(r, len(c.Verifiers()) > 0, "erased", plaintext, newNamesakeReport(r.Left, subject))
-	if err != nil || ec.acceptsPlaintext {
-		return err
-	}
-	return plaintext.checkNoVersions()
-}
-
-// sendErasure asks the server to erase the subject.
-func (ec *eraseCmd) sendErasure(ctx context.Context, c *client.Client, subject client.Subject) (*client.ErasureReceipt, error) {
-	if !ec.allPrefixes {
-		return c.Erase(ctx, subject)
-	}
-	return c.EraseAllPrefixes(ctx, subject)
+	err := ec.out.printErasure(r, len(c.Verifiers()) > 0, "erased", newPlaintextReport(r), newNamesakeReport(r.Left, subject))
+	return cmp.Or(err, erasureErr)
 }
 
 // scanForNamesake searches all segments for what the erasure of a tenant's subject leaves. It returns nil if it fails.
@@ -224,7 +199,7 @@ func (ec *eraseCmd) confirm(ctx context.Context, c *client.Client, subject clien
 	}
 	affected := "0 values"
 	if reach.status.ID != "" {
-		affected, err = countValues(ctx, c, reach.status.ID, ec.scansOlder)
+		affected, err = countValues(ctx, c, reach.status.ID, ec.opts.ScanOlder)
 		if err != nil {
 			return fmt.Errorf("counting the subject's values: %w", err)
 		}
@@ -236,7 +211,7 @@ func (ec *eraseCmd) confirm(ctx context.Context, c *client.Client, subject clien
 	for _, n := range reach.others {
 		text += fmt.Sprintf(", and %s in the tenant %s", humanize.Count(n.Count, "value", "values"), humanize.Line(n.Tenant))
 	}
-	if reach.incomplete != "" && ec.allPrefixes {
+	if reach.incomplete != "" && ec.opts.AllPrefixes {
 		text += fmt.Sprintf(", and possibly values in further tenants (%s)", humanize.Line(reach.incomplete))
 	}
 	if whoAmI(ctx, c).Tenant != "" {

@@ -4,10 +4,9 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
-	"math"
-	"net/url"
 	"slices"
 	"strings"
 
@@ -15,18 +14,18 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
-	"github.com/scribe-ledger/scribe/internal/storage/index"
 )
 
-// maxPlaintextExamples limits the versions that scribe erase names.
-const maxPlaintextExamples = 10
+// leavesPlaintext reports whether err ends an erasure or a closing that has taken effect. The command then
+// prints its report before it fails.
+func leavesPlaintext(err error) bool { return errors.As(err, new(*client.PlaintextError)) }
 
 // A plaintextReport describes the unencrypted data that no erasure affects: the versions of a
 // subject's keys that have no subject, and the fields that indexes keep in clear.
 type plaintextReport struct {
-	Count    int             `json:"count"`
-	Complete bool            `json:"complete"` // otherwise Count is a lower bound
-	Examples []*client.Entry `json:"examples"`
+	Count    int                       `json:"count"`
+	Complete bool                      `json:"complete"` // otherwise Count is a lower bound
+	Examples []client.PlaintextVersion `json:"examples"`
 	// ClearFields has the paths of the fields in clear, by the name of their index.
 	ClearFields map[string][]string `json:"clear_fields,omitempty"`
 	// DroppedIndexes has the ids of the dropped indexes that had fields in clear. Their rows remain.
@@ -35,97 +34,34 @@ type plaintextReport struct {
 	// SearchedFrom is the seq from which the subject's keys were searched, if older segments were skipped.
 	SearchedFrom uint64 `json:"searched_from,omitempty"`
 
-	subjectIDs     []string
-	failure        error // why the report is incomplete
-	versionFailure error // why the search for versions has failed
+	subjectIDs []string
+	incomplete string // the reason
 }
 
-// findPlaintext searches for the data that an erasure leaves. The erasure has succeeded, so an error
-// or an interrupt only makes the report incomplete.
-func findPlaintext(ctx context.Context, c *client.Client, subjectIDs []string, remains *client.Remains, scansOlder bool) *plaintextReport {
-	r := &plaintextReport{Examples: []*client.Entry{}, ClearFields: make(map[string][]string)}
-	r.subjectIDs = subjectIDs
-	if remains != nil && remains.Incomplete == "" {
-		r.ClearFields = remains.ClearFields
-		r.DroppedIndexes = remains.DroppedIndexes
-	} else {
-		// The server has failed to examine the indexes.
-		r.failure = r.addClearFields(ctx, c)
+// newPlaintextReport arranges what the node has reported with the receipt of an erasure.
+func newPlaintextReport(receipt *client.ErasureReceipt) *plaintextReport {
+	found := receipt.Plaintext
+	remains := cmp.Or(receipt.Remains, new(client.Remains))
+	r := &plaintextReport{
+		Count: found.Count, Examples: found.Examples, SearchedFrom: found.SearchedFrom,
+		ClearFields: remains.ClearFields, DroppedIndexes: remains.DroppedIndexes,
+		incomplete: cmp.Or(found.Incomplete, remains.Incomplete),
 	}
-	for _, id := range subjectIDs {
-		r.versionFailure = cmp.Or(r.versionFailure, r.addVersions(ctx, c, id, scansOlder))
+	if r.incomplete == "" && r.SearchedFrom > 0 {
+		r.incomplete = fmt.Sprintf("the entries before %d were skipped, because their segments have no subject index", r.SearchedFrom)
 	}
-	r.failure = cmp.Or(r.failure, r.versionFailure)
-	if r.failure != nil && ctx.Err() != nil {
-		r.failure = context.Cause(ctx)
+	r.Complete = r.incomplete == ""
+
+	r.subjectIDs = []string{receipt.SubjectID}
+	for _, reached := range receipt.Reached {
+		r.subjectIDs = append(r.subjectIDs, reached.ID)
 	}
-	if r.failure == nil && r.SearchedFrom > 0 {
-		r.failure = fmt.Errorf("the entries before %d were skipped, because their segments have no subject index", r.SearchedFrom)
+	for _, version := range found.Examples {
+		r.subjectIDs = append(r.subjectIDs, version.SubjectID)
 	}
-	r.Complete = r.failure == nil
+	slices.Sort(r.subjectIDs)
+	r.subjectIDs = slices.Compact(r.subjectIDs)
 	return r
-}
-
-// checkNoVersions returns an error if the erasure leaves versions in plaintext, or the search for them has failed.
-func (r *plaintextReport) checkNoVersions() error {
-	switch {
-	case r.Count > 0:
-		return fmt.Errorf("the subject was erased, but its keys still have %s in plaintext, which nothing can remove; "+
-			"add --accept-plaintext to accept that", humanize.Count(r.Count, "version", "versions"))
-	case r.versionFailure != nil:
-		// The cause is not wrapped, because its exit status or hint could suggest that nothing was erased.
-		return fmt.Errorf("the subject was erased, but the search for plaintext versions of its keys failed: %v; "+
-			"run the command again, or add --accept-plaintext", r.versionFailure)
-	}
-	return nil
-}
-
-func (r *plaintextReport) addClearFields(ctx context.Context, c *client.Client) error {
-	indexes, err := c.Indexes(ctx)
-	if err != nil {
-		return fmt.Errorf("listing the indexes: %w", err)
-	}
-	for _, x := range indexes {
-		if len(x.Clear) > 0 {
-			r.ClearFields[x.Name] = x.Clear
-		}
-	}
-	withClear, err := findClearIndexes(ctx, c)
-	if client.IsCode(err, client.CodeForbidden) {
-		return nil // a tenant cannot list the dropped indexes, which may be those of others
-	}
-	r.DroppedIndexes = slices.DeleteFunc(withClear, func(id uint32) bool {
-		return slices.ContainsFunc(indexes, func(x client.Index) bool { return x.ID == id })
-	})
-	return err
-}
-
-// findClearIndexes returns the ids of all indexes that have ever declared fields in clear.
-func findClearIndexes(ctx context.Context, c *client.Client) (ids []uint32, _ error) {
-	query := url.Values{"index_rows": {"1"}, "limit": {"10000"},
-		"start": {string(index.DeclarationKey(0))}, "end": {string(index.DeclarationKey(math.MaxUint32))}}
-	var page struct{ Entries []client.Entry }
-	body, err := c.Document(ctx, "/v1/range?"+query.Encode())
-	if err != nil {
-		return nil, fmt.Errorf("listing the dropped indexes: %w", err)
-	}
-	if err := json.Unmarshal(body, &page); err != nil {
-		return nil, fmt.Errorf("listing the dropped indexes: %w", err)
-	}
-	for _, e := range page.Entries {
-		if id, ok := index.DeclaredIndex([]byte(e.Key)); ok && index.ParseDeclaration(e.ContentType).Clear > 0 {
-			ids = append(ids, id)
-		}
-	}
-	return ids, nil
-}
-
-func (r *plaintextReport) addVersions(ctx context.Context, c *client.Client, subjectID string, scansOlder bool) error {
-	wanted := maxPlaintextExamples - len(r.Examples)
-	count, examples, err := c.CountPlaintext(ctx, subjectID, wanted, skipOlder(scansOlder, &r.SearchedFrom))
-	r.Count += count
-	r.Examples = append(r.Examples, examples...)
-	return err
 }
 
 // skipOlder returns a client.SubjectRecordsOptions.Skipped that sets *from, or nil with --scan-older.
@@ -152,11 +88,11 @@ func (r *plaintextReport) print(p *humanize.Printer) {
 		p.Printf("  entry %d, key %s\n", e.Seq, humanize.Key(e.Key))
 	}
 	if !r.Complete {
-		p.Printf("not checked: the search for plaintext versions of the subject's keys is incomplete: %s\n", oneLine(r.failure.Error()))
+		p.Printf("not checked: the search for plaintext versions of the subject's keys is incomplete: %s\n", oneLine(r.incomplete))
 	}
 	if !r.Complete || r.Count > len(r.Examples) {
 		for _, id := range r.subjectIDs {
-			p.Printf("list them all with: scribe subject plaintext --id %s\n", id)
+			p.Printf("list them all with: scribe subject plaintext --id %s\n", humanize.Line(id))
 		}
 	}
 }

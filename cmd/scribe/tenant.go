@@ -152,17 +152,21 @@ func (pr *printer) printTenant(t client.Tenant, err error) error {
 
 func newTenantCloseCommand(run *runner, prompt *prompter, out *printer) *cobra.Command {
 	var yes bool
+	var opts client.CloseTenantOptions
 	cmd := &cobra.Command{
 		Use:   "close NAME",
 		Short: "Revoke a tenant's access keys and erase its subjects",
 		Long: `Close revokes the tenant's access keys, rejects further puts under its prefixes,
 and permanently erases its subjects. It reports what remains readable, and fails
-if that includes a subject, such as one under a legal hold. It is safe to run again.
-A backup keeps the subjects' keys until the next scribe backup to its location.`,
+if that includes a subject, such as one under a legal hold. It also fails if a key
+that has had a subject has versions without one, unless you pass --accept-plaintext.
+It is safe to run again. A backup keeps the subjects' keys until the next scribe
+backup to its location.`,
 		Example: tenantExample + "\n  scribe tenant close acme --yes --access-key-file root-access.key",
 		Args:    cobra.ExactArgs(1),
 	}
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
+	cmd.Flags().BoolVar(&opts.AcceptPlaintext, "accept-plaintext", false, "succeed even if the subjects' keys have versions in plaintext")
 	return run.withClient(cmd, func(ctx context.Context, c *client.Client, args []string) error {
 		t, err := c.Tenant(ctx, args[0])
 		if err != nil {
@@ -172,12 +176,15 @@ A backup keeps the subjects' keys until the next scribe backup to its location.`
 			humanize.Count(len(t.Keys), "access key", "access keys"), humanize.Line(t.Name))); err != nil {
 			return err
 		}
-		r, err := c.CloseTenantWithProgress(ctx, t.Name, func(erased int) {
+
+		opts.Progress = func(erased int) {
 			out.status.describeWith(func(context.Context) string { return "erased " + humanize.Count(erased, "subject", "subjects") })
-		})
-		if err != nil {
-			return fmt.Errorf("%w; it is safe to run the command again", err)
 		}
+		r, closingErr := c.CloseTenantWithOptions(ctx, t.Name, opts)
+		if closingErr != nil && !leavesPlaintext(closingErr) {
+			return fmt.Errorf("%w; it is safe to run the command again", closingErr)
+		}
+
 		if err := out.printResult(r, "%s", describeClosure(r)); err != nil {
 			return err
 		}
@@ -188,7 +195,7 @@ A backup keeps the subjects' keys until the next scribe backup to its location.`
 		if !r.Complete {
 			return errTenantReadable
 		}
-		return nil
+		return closingErr
 	})
 }
 
@@ -210,6 +217,15 @@ func describeClosure(r client.TenantClosure) string {
 	}
 	if r.Unencrypted > 0 {
 		lines = append(lines, "not erased: "+humanize.Count(int(r.Unencrypted), "version", "versions")+" without a subject")
+	}
+	if r.Plaintext.Count > 0 {
+		lines = append(lines, "not erased: "+humanize.Count(r.Plaintext.Count, "version", "versions")+" in plaintext, under keys that have had a subject")
+	}
+	for _, version := range r.Plaintext.Examples {
+		lines = append(lines, fmt.Sprintf("  entry %d, key %s", version.Seq, humanize.Key(version.Key)))
+	}
+	if r.Plaintext.Incomplete != "" {
+		lines = append(lines, "not checked: the search for plaintext versions is incomplete: "+oneLine(r.Plaintext.Incomplete))
 	}
 	return strings.Join(lines, "\n")
 }

@@ -20,7 +20,7 @@ var coveredMethods = map[Op]string{
 	Entries: "Entries", Watch: "Watch", WatchBatches: "WatchBatches", Statement: "Statement", Evidence: "MakeEvidence",
 	Put: "Put", PutStream: "PutReader", Delete: "Delete", Add: "Add", Batch: "Batch BatchProven BatchProvenAfter",
 	BulkWrite: "NewWriter", Transact: "Transact TransactWith", Pay: "SubmitTransfer SubmitTransfers",
-	Erase: "Erase EraseAllPrefixes", ErasureReceipt: "ErasureReceipt", SubjectRecords: "SubjectRecords",
+	Erase: "Erase EraseAllPrefixes EraseWithOptions", ErasureReceipt: "ErasureReceipt", SubjectRecords: "SubjectRecords",
 	Verify: "Verify", VerifyLatest: "VerifyLatest", VerifyRange: "VerifyRange", SizeBefore: "SizeBefore",
 	Checkpoint: "Checkpoint CurrentCheckpoint Accept", KeyPrefixes: "KeyPrefixes", Audited: "Audited",
 	Reserve: "Reserve", Capture: "Capture", Void: "Void",
@@ -38,7 +38,7 @@ var unverifiedMethods = map[string]string{
 	"is the covered method Void, after a look at two clocks":                                `ExpireHold`,
 	"is proven, but only Go has it, and package e2e/forward tests it against a false claim": `ReservedPrefix`,
 	"is an operator's request, whose response has no proof": `AddIndex AddKey BackUpKeyStore CloseTenant
-		CloseTenantWithProgress Compact ConfirmBackup ConfirmUpgrade CreateTenant CreateTenantIfAbsent
+		CloseTenantWithOptions CloseTenantWithProgress Compact ConfirmBackup ConfirmUpgrade CreateTenant CreateTenantIfAbsent
 		CreateTenantWithOptions Demote DropAccountRules DropIndex Expire Failback Failover ForceLeave Hold HoldTenant InspectStores Join
 		Leave LeaveAcceptingSplitBrain MarkChecklist Promote PublishAudit RebuildIndex Reconcile RecordKeyLoss Release
 		ReleaseTenant ReplayRetention ReplayRoot ReplaySubject RestoreKeyStore ResumeExpiry RevokeKey RotateKey

@@ -76,7 +76,7 @@ func (g *growthLedger) erase(r *reader, person string) {
 		Plaintext          struct {
 			Count    int
 			Complete bool
-			Examples []client.Entry
+			Examples []client.PlaintextVersion
 		}
 	}
 	out := g.scribe(r.key, "erase", person, "--yes", "--accept-plaintext", "--json", "--verifier-key", "ledger.key")
