@@ -33,11 +33,10 @@ type QueryOptions struct {
 	// OnCoverage, if set, is called before the first result. It learns whether the answer may omit
 	// documents. If a later page weakens that guarantee, it is called again. Setting it accepts such an
 	// answer. Without it, an answer that may omit a readable document is reported to Options.Hint, or else
-	// logged as a warning, and if it is verified, it ends with ErrIncomplete.
+	// logged as a warning, and ends with ErrIncomplete.
 	OnCoverage func(IndexCoverage)
 	Proven     *Proven // as in RangeOptions
-	// AllowIncomplete accepts a verified answer although the index or the Filter could not evaluate some
-	// documents.
+	// AllowIncomplete accepts an answer although the index or the Filter could not evaluate some documents.
 	AllowIncomplete bool
 	Consistency
 	Paging
@@ -70,9 +69,7 @@ func (c *Client) noteCoverage(ctx context.Context, via sender, name string, v In
 	if cause == "" {
 		return
 	}
-	if via.omissions != nil {
-		via.omissions.uncovered = cause
-	}
+	via.omissions.uncovered = cause
 
 	hint := "the answer may omit documents that the index " + name + " cannot evaluate"
 	if c.opts.Hint != nil {

@@ -30,7 +30,7 @@ type RangeOptions struct {
 	// Proven, if set, must point to a zero value. It receives what is proven about the list, even if that
 	// has no entries. It stays zero if the options can select nothing, and is void after an error.
 	Proven *Proven
-	// AllowIncomplete accepts a verified list whose Filter could not evaluate some values. Options.Hint
+	// AllowIncomplete accepts a list whose Filter could not evaluate some values. Options.Hint
 	// then gets their count. Otherwise the list ends with ErrIncomplete.
 	AllowIncomplete bool
 	Paging
@@ -91,11 +91,10 @@ const defaultPageSize = 1000
 
 // Range iterates over the live keys of a range in order. It yields an *Error if the server rejects
 // a request, and a *ProtocolError for an invalid response. Network and context errors are passed
-// on.
+// on. The list ends with ErrIncomplete if the Filter could not evaluate a value.
 //
 // With Options.Verifiers, each entry and the completeness of the range are proven. The list then fails
-// with ErrNotReached if the ledger lacks entry AsOfSeq, and ends with ErrIncomplete if the Filter could
-// not evaluate a value. History, Entries and Query do the same.
+// with ErrNotReached if the ledger lacks entry AsOfSeq. History, Entries and Query fail in the same ways.
 func (c *Client) Range(ctx context.Context, o RangeOptions) iter.Seq2[*Entry, error] {
 	list := c.requireComplete(o.AllowIncomplete, func(via sender) iter.Seq2[*Entry, error] {
 		return c.rangeVia(ctx, via, o)

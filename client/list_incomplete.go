@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// ErrIncomplete ends a verified list, and comes with an evidence file, if a filter or an index could
-// not evaluate some documents. The entries are proven, but the result may lack documents that the
+// ErrIncomplete ends a list, and comes with an evidence file, if a filter or an index could
+// not evaluate some documents. The entries are correct, but the result may lack documents that the
 // caller meant to select. The option AllowIncomplete accepts such a result.
 var ErrIncomplete = errors.New("the result may be incomplete")
 
@@ -17,7 +17,7 @@ func incompleteError(causes ...string) error {
 	return fmt.Errorf("%w: %s; to accept such a result, use the option AllowIncomplete", ErrIncomplete, strings.Join(causes, "; "))
 }
 
-// An omissions collects the reasons why one iteration over a verified list may omit documents.
+// An omissions collects the reasons why one iteration over a list may omit documents.
 type omissions struct {
 	unreadable unreadableValues
 	uncovered  string // the result of IndexCoverage.describeOmission
@@ -35,15 +35,12 @@ func (o *omissions) check() error {
 	return incompleteError(causes...)
 }
 
-// requireComplete returns the list that open starts. If that list is verified and has noted omissions in
+// requireComplete returns the list that open starts. If that list has noted omissions in
 // its sender, it ends with an ErrIncomplete, unless allowsIncomplete is set. A list that ends at its
 // limit fails too, because an omitted document may belong before the last result.
 func (c *Client) requireComplete(
 	allowsIncomplete bool, open func(via sender) iter.Seq2[*Entry, error],
 ) iter.Seq2[*Entry, error] {
-	if !c.verifiesReads() {
-		return open(c.direct())
-	}
 	return listOf(func(yield func(*Entry) bool) error {
 		via := c.direct()
 		via.omissions = &omissions{unreadable: unreadableValues{hint: c.opts.Hint}}

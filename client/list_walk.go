@@ -153,9 +153,6 @@ func (via sender) walkPages(ctx context.Context, limit, pageSize uint64, begin f
 	}
 	return func(yield func(*Entry, error) bool) {
 		w, left, cursor := begin(), limit, ""
-		via := via // iterations can be concurrent
-		via.unreadable = &unreadableValues{hint: via.d.opts.Hint}
-		defer via.unreadable.report()
 		for {
 			n := pageSize
 			if limit > 0 {
@@ -216,8 +213,8 @@ func (via sender) fetchPage(
 	if page.Next != "" && len(page.Entries) == 0 && (!isFilteredPage(a.header) || page.Next == cursor) {
 		return nil, "", &ProtocolError{Path: path, Problem: "empty page has a next cursor"}
 	}
-	if via.unreadable != nil {
-		via.unreadable.addPage(a.header)
+	if via.omissions != nil {
+		via.omissions.unreadable.addPage(a.header)
 	}
 	return page.Entries, page.Next, nil
 }

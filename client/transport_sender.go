@@ -30,9 +30,7 @@ type sender struct {
 	trail *trail
 	// filter, if set, will drop some entries of a proven list, which therefore need no values.
 	filter *recordFilter
-	// unreadable, if set, adds up the unreadable values of the pages of a list.
-	unreadable *unreadableValues
-	// omissions, if set, learns why a verified list may omit documents.
+	// omissions, if set, learns why a list may omit documents.
 	omissions *omissions
 	// attached, if set, replaces the request for one consistency proof.
 	attached *attachedConsistency

@@ -95,7 +95,7 @@ func TestUnreadableTimesAfterAStreamedValue(t *testing.T) {
 	c.want(201, `PUT /v1/kv/d/b {"at":"soon"}`)
 	var hints []string
 	reader := c.with(client.Options{Hint: func(text string) { hints = append(hints, text) }})
-	got := count(t, reader.Range(t.Context(), client.RangeOptions{Prefix: "d/", Filter: &client.Filter{Expr: april}}), 0)
+	got := count(t, reader.Range(t.Context(), client.RangeOptions{Prefix: "d/", Filter: &client.Filter{Expr: april}, AllowIncomplete: true}), 0)
 	if got != 1 || !slices.Equal(hints, []string{jsonfilter.UnreadableTime.Describe(1)}) {
 		t.Errorf("got %d entries and %q", got, hints)
 	}

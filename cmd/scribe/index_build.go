@@ -197,7 +197,7 @@ func describeOmissions(v client.IndexCoverage) string {
 // mayOmitReadable reports whether the answer to a query may omit a document that is not erased.
 func mayOmitReadable(v client.IndexCoverage) bool { return !v.IsComplete() && !v.OnlyErased }
 
-// incompleteAnswerError returns the error of a verified answer for which mayOmitReadable holds.
+// incompleteAnswerError returns the error of an answer for which mayOmitReadable holds.
 func incompleteAnswerError(name string, v client.IndexCoverage) error {
 	remedy := "list them with scribe index query --uncovered and correct them"
 	if v.Uncovered == 0 {

@@ -32,8 +32,8 @@ field values. Each --eq fixes the next field, starting with the first. --from an
 --to bound the field after those. For a time field, a date means midnight UTC.
 
 A warning states if the index cannot evaluate some documents that may match, and
---uncovered lists them. With --verifier-key, the command then fails after its output.
-Every document is proven, and so is that the index has no other.`,
+--uncovered lists them. The command then fails after its output. With --verifier-key,
+every document is proven, and so is that the index has no other.`,
 		Example: `  scribe index query by-customer --eq 42
   scribe index query by-customer --eq 42 --from 2026-03-01 --to 2026-04-01 --json
   scribe index query by-customer --eq 42 --reverse --limit 10
@@ -88,7 +88,7 @@ func (qc *indexQueryCmd) run(ctx context.Context, c *client.Client, args []strin
 	}
 
 	qc.explainOmissions(ctx, c, args[0])
-	if len(c.Verifiers()) == 0 || qc.opts.AllowIncomplete {
+	if qc.opts.AllowIncomplete {
 		return nil
 	}
 	return incompleteAnswerError(args[0], *coverage)

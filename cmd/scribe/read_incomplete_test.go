@@ -9,7 +9,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
 
-func TestVerifiedResultThatMayOmitDocumentsFails(t *testing.T) {
+func TestResultThatMayOmitDocumentsFails(t *testing.T) {
 	_, cli := newNodeCLI(t)
 	cli.warns = true
 	cli.mustRun("put", "p/1", `{"at":"2026-03-05T10:00:00Z"}`)
@@ -27,6 +27,12 @@ func TestVerifiedResultThatMayOmitDocumentsFails(t *testing.T) {
 		{[]string{"history", "p/2", "--reverse", filter, key}, "p/2"},
 		{[]string{"export", "p/", filter, key}, "p/1"},
 		{[]string{"index", "query", "i", key}, "p/1"},
+		{[]string{"range", "p/", filter}, "p/1"},
+		{[]string{"entries", "--prefix=p/", filter}, "p/1"},
+		{[]string{"history", "p/2", filter}, "p/2"},
+		{[]string{"history", "p/2", "--reverse", filter}, "p/2"},
+		{[]string{"export", "p/", filter}, "p/1"},
+		{[]string{"index", "query", "i"}, "p/1"},
 		{[]string{"evidence", "--index=i", "-o", file, key}, "wrote"},
 		{[]string{"verify", "--proof", file, key}, "p/1"},
 	}
@@ -44,9 +50,7 @@ func TestVerifiedResultThatMayOmitDocumentsFails(t *testing.T) {
 		cli.mustRun(append(c.args, "--allow-incomplete")...)
 	}
 
-	// Results that are not verified, and running watches, only warn.
-	cli.expect(exitOK, "could not read the time", "range", "p/", filter)
-	cli.expect(exitOK, "may be incomplete", "index", "query", "i")
+	// A running watch only warns.
 	cli.mustRun("put", "p/3", `{"at":"2026-03-07T10:00:00Z"}`)
 	cli.expect(exitOK, "could not read the time", "watch", "--prefix=p/", "--from=0", "--limit=3", filter, key)
 
@@ -54,6 +58,7 @@ func TestVerifiedResultThatMayOmitDocumentsFails(t *testing.T) {
 	export := filepath.Join(t.TempDir(), "payments.ndjson")
 	testkit.NoError(t, os.WriteFile(export, []byte("earlier"), 0o600))
 	cli.expect(exitFailure, export+".incomplete", "export", "p/", "-o", export, filter, key)
+	cli.expect(exitFailure, export+".incomplete", "export", "p/", "-o", export, filter)
 	if kept, _ := os.ReadFile(export); string(kept) != "earlier" {
 		t.Errorf("the export was replaced by %q", kept)
 	}

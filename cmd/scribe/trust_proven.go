@@ -17,7 +17,7 @@ func addInclusionFlag(cmd *cobra.Command, inclusionOnly *bool) {
 }
 
 func addIncompleteFlag(cmd *cobra.Command, allowsIncomplete *bool) {
-	cmd.Flags().BoolVar(allowsIncomplete, "allow-incomplete", false, "accept a verified result that may omit documents")
+	cmd.Flags().BoolVar(allowsIncomplete, "allow-incomplete", false, "accept a result that may omit documents")
 }
 
 // applyAndCheck is like apply, and then verifies the published checkpoint. The client makes that check

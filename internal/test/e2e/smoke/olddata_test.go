@@ -308,8 +308,12 @@ func (old *oldLedger) checkUserFiles(node *e2e.Process) {
 func (old *oldLedger) checkFeatures(node *e2e.Process) {
 	old.t.Helper()
 	if old.Level >= 5 {
-		old.wantOutput(node, "index query by-customer --eq ann --limit 1", "orders/1")
-		old.wantOutput(node, "index query by-amount --eq 5", "orders/5")
+		query := "index query "
+		if old.Level == 5 {
+			query += "--allow-incomplete " // The indexes have no supplement.
+		}
+		old.wantOutput(node, query+"by-customer --eq ann --limit 1", "orders/1")
+		old.wantOutput(node, query+"by-amount --eq 5", "orders/5")
 		// Below level 7, the segments have no subject index.
 		old.wantOutput(node, "erase leaving --scan-older --yes", "")
 		node.Get("/v1/kv/people/leaving/1").WantStatus(410)
