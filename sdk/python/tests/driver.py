@@ -30,6 +30,7 @@ ERROR_KINDS: list[tuple[type[Exception], str]] = [
     (scribe.ProtocolError, "server"),
     (scribe.InconclusiveError, "inconclusive"),
     (scribe.IncompleteError, "incomplete"),
+    (scribe.PlaintextError, "plaintext"),
     (scribe.UnprovableError, "unprovable"),
     (scribe.StateFileError, "invalid"),
     (ValueError, "invalid"),
@@ -92,8 +93,14 @@ class Driver:
         if op in ("put", "add", "delete"):
             receipt = await result_of(getattr(self.client, op)(**to_arguments(fields)))
             return {"seq": receipt.seq} | encode_balances(receipt)
-        if op in ("erase", "erasure_receipt"):
-            await result_of(getattr(self.client, op)(**fields))
+        if op == "erase":
+            receipt = await result_of(self.client.erase(**fields))
+            return encode_erasure(receipt.plaintext, receipt, None)
+        if op == "close_tenant":
+            closure = await result_of(self.client.close_tenant(**fields))
+            return encode_erasure(closure.plaintext, None, closure)
+        if op == "erasure_receipt":
+            await result_of(self.client.erasure_receipt(**fields))
             return {}
         if fields.pop("erasures", False):
             fields["on_erasure"] = fail_on_erasure
@@ -283,9 +290,26 @@ class Driver:
         return {"seq": stream.entry.seq}
 
 
+def encode_erasure(
+    plaintext: scribe.Plaintext,
+    receipt: scribe.ErasureReceipt | None,
+    closure: scribe.TenantClosure | None,
+) -> Fields:
+    return {
+        "count": plaintext.count,
+        "keys": [version.key for version in plaintext.examples],
+        "is_incomplete": plaintext.incomplete is not None,
+        "receipt": receipt and receipt.json,
+        "is_closed": closure and closure.complete,
+    }
+
+
 def describe(error: Exception) -> Fields:
     kind = next((kind for cls, kind in ERROR_KINDS if isinstance(error, cls)), "crash")
     balance = getattr(error, "balance", None)
+    erasure = None
+    if isinstance(error, scribe.PlaintextError):
+        erasure = encode_erasure(error.plaintext, error.receipt, error.closure)
     return {
         "error": kind,
         "message": traceback.format_exc() if kind == "crash" else str(error),
@@ -293,6 +317,7 @@ def describe(error: Exception) -> Fields:
         "idempotency_key": getattr(error, "idempotency_key", None) or "",
         "key": b64encode(getattr(error, "key", "").encode(errors="surrogateescape")).decode(),
         "balance": None if balance is None else str(balance),
+        "erasure": erasure,
     }
 
 

@@ -269,7 +269,7 @@ class RelayedCall:
         self._result["outcomes"] = [outcome]
 
     async def _erase(self) -> None:
-        receipt = await result_of(self._client.erase(self._call["key"]))
+        receipt = await result_of(self._client.erase(self._call["key"], accept_plaintext=True))
         self._result["seq"] = receipt.seq
 
     async def _erasure_receipt(self) -> None:

@@ -494,7 +494,7 @@ def test_plaintext_search_skips_encrypted_keys(proxy: Proxy, prefix: str) -> Non
         plain = client.put(prefix + "b", "v").seq
         for name in "abc":
             client.put(prefix + name, "v", subject=prefix)
-        subject_id = client.erase(prefix).subject_id
+        subject_id = client.erase(prefix, accept_plaintext=True).subject_id
         proxy.calls.clear()
         assert [entry.seq for entry in client.plaintext_versions(subject_id)] == [plain]
     assert len(proxy.calls) == 2

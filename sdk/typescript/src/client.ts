@@ -43,6 +43,7 @@ import {
   type ClientOptions,
   type DeleteOptions,
   type EntriesOptions,
+  type CloseTenantOptions,
   type EraseOptions,
   type EvidenceOptions,
   type GetOptions,
@@ -67,6 +68,7 @@ import {
   toSelector,
   toSeq,
 } from "./options.js";
+import { requireNoPlaintext } from "./plaintexterror.js";
 import { type Auditable, type Audited, addConfirmation, checkAudited } from "./proven/audits.js";
 import { type Inclusion, proveInclusion } from "./proven/inclusion.js";
 import { proveListed } from "./proven/pageinclusion.js";
@@ -546,11 +548,17 @@ export class Client extends Closable {
    * it again. Without `verify`, the receipt is checked against the key that the server names.
    * If it is not `complete`, the values are erased, and the cluster destroys the keys later.
    * The keys of entries and the index fields in clear stay readable, as `remains` reports.
+   *
+   * If the subject's keys have versions without a subject, or the search for those fails, it erases
+   * the subject and throws a `PlaintextError` with the receipt, unless `acceptPlaintext` is set.
    */
   async erase(subject: Subject, options: EraseOptions = {}): Promise<ErasureReceipt> {
     checkOptions(options, KNOWN.erase);
-    const { allPrefixes = false, signal } = options;
-    return repeatIfRetired(() => this.#subjects.erase(subject, allPrefixes, { signal }));
+    const { allPrefixes = false, acceptPlaintext, signal } = options;
+    const erase = () => this.#subjects.erase(subject, allPrefixes, { signal });
+    const receipt = await repeatIfRetired(erase);
+    if (receipt.plaintext && !acceptPlaintext) requireNoPlaintext(receipt.plaintext, { receipt });
+    return receipt;
   }
 
   /**
@@ -612,9 +620,14 @@ export class Client extends Closable {
   /**
    * Revokes a tenant's access keys, erases its subjects, and reports what remains readable. This
    * cannot be undone. Call it again after a failure, or once a legal hold is released.
+   *
+   * If a key that has had a subject also has versions without one, or the search for those fails, it
+   * closes the tenant and throws a `PlaintextError`, unless `acceptPlaintext` is set.
    */
-  closeTenant(name: string, options: CallOptions = {}): Promise<TenantClosure> {
-    return closeTenant(this.#transport, name, options);
+  async closeTenant(name: string, options: CloseTenantOptions = {}): Promise<TenantClosure> {
+    const closure = await closeTenant(this.#transport, name, options);
+    if (!options.acceptPlaintext) requireNoPlaintext(closure.plaintext, { closure });
+    return closure;
   }
 
   /** Places a legal hold on all present and future subjects of a tenant. It needs an admin. */

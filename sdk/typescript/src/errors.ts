@@ -248,7 +248,7 @@ export class UnknownKeyError extends VerificationError {
 }
 
 /**
- * A filter or an index could not evaluate some documents, so a verified result may omit them. A list
+ * A filter or an index could not evaluate some documents, so a result may omit them. A list
  * throws it after its last entry. The option `allowIncomplete` accepts such a result.
  */
 export class IncompleteError extends ScribeError {

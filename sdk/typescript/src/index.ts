@@ -14,6 +14,7 @@ export { checkEvidence, evidenceKey } from "./evidence/file.js";
 export { evidenceHtml } from "./evidence/html.js";
 export { receiptWithKeyChain } from "./evidence/keychain.js";
 export { trustStorage } from "./proven/store.js";
+export { PlaintextError } from "./plaintexterror.js";
 export { NotErasedError, checkErasureReceipt } from "./subjects.js";
 export { tracePath } from "./trace.js";
 export { parseTransferRecord } from "./transfer/parse.js";
@@ -80,6 +81,7 @@ export type {
   Condition,
   DeleteOptions,
   EntriesOptions,
+  CloseTenantOptions,
   EraseOptions,
   EvidenceOptions,
   GetOptions,
@@ -103,6 +105,7 @@ export type { Auditable, Audited } from "./proven/audits.js";
 export type { Inclusion } from "./proven/inclusion.js";
 export type { TrustStore } from "./proven/store.js";
 export type { Erasure } from "./options.js";
+export type { Plaintext } from "./plaintext.js";
 export type { Remains } from "./remains.js";
 export type {
   ErasureReceipt,

@@ -63,7 +63,14 @@ export interface GetOptions extends AsOfOptions, ReadOptions {
   seq?: Seq;
 }
 
+export interface CloseTenantOptions extends CallOptions {
+  /** Accepts the versions in plaintext that the call leaves. Otherwise it throws a PlaintextError. */
+  acceptPlaintext?: boolean;
+}
+
 export interface EraseOptions extends CallOptions {
+  /** Accepts the versions in plaintext that the call leaves. Otherwise it throws a PlaintextError. */
+  acceptPlaintext?: boolean;
   /**
    * States that the subject is one person everywhere. Otherwise the erasure fails with
    * `subject_ambiguous` if its values are under the prefixes of several writers or tenants.
@@ -97,7 +104,7 @@ export interface ListOptions extends FilterOptions, ReadOptions {
   /** The number of entries per request, up to 10,000. The default is 1,000. */
   pageSize?: number;
   /**
-   * Accepts a verified list although its filter or index could not evaluate some documents. Otherwise
+   * Accepts a list although its filter or index could not evaluate some documents. Otherwise
    * the list throws an IncompleteError after its last entry.
    */
   allowIncomplete?: boolean;
@@ -397,6 +404,6 @@ export const KNOWN = {
   indexes: ["signal"],
   dropIndex: ["signal"],
   subjects: ["signal"],
-  erase: ["signal", "allPrefixes"],
+  erase: ["signal", "allPrefixes", "acceptPlaintext"],
   writer: ["signal", "onResult", "flushIntervalMs"],
 };

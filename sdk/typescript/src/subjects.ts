@@ -13,6 +13,7 @@ import { addKeyChain } from "./evidence/keychain.js";
 import type { Context, Transport } from "./http/transport.js";
 import { checkSubject } from "./operation.js";
 import { checkOptions } from "./options.js";
+import { type Plaintext, finishPlaintextSearch } from "./plaintext.js";
 import { MAX_PROOF_BYTES } from "./proven/lineage.js";
 import type { Using } from "./proven/prover.js";
 import { type Remains, parseRemains } from "./remains.js";
@@ -80,6 +81,8 @@ export interface ErasureReceipt extends SubjectStatus {
   left?: Namesakes;
   /** What stays readable besides values. Only `erase` sets it. */
   remains?: Remains;
+  /** The versions without a subject that stay readable. Only `erase` sets it. */
+  plaintext?: Plaintext;
   /** The seq of the entry that records the status. `time` is its time. */
   seq: bigint;
   time: string;
@@ -183,6 +186,8 @@ export class Subjects {
       const text = `the erasure of subject ${receipt.subjectId} ${leaves} readable values of the same name; see "left"`;
       this.transport.warn(text);
     }
+
+    receipt.plaintext = await finishPlaintextSearch(this.transport, fields, context);
     return receipt;
   }
 

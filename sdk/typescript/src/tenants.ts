@@ -10,7 +10,8 @@ import { type Time, formatNanos, toNanos } from "./base/time.js";
 import { OutcomeUnknownError, checkArgument, hasCode } from "./errors.js";
 import type { Transport } from "./http/transport.js";
 import { keyPath, withQuery } from "./http/url.js";
-import { checkArray, checkOptions } from "./options.js";
+import { type CloseTenantOptions, checkArray, checkOptions } from "./options.js";
+import { type Plaintext, mergePlaintext, plaintextPartOf } from "./plaintext.js";
 import { type Sweep, mergeSweep, sumOf } from "./sweep.js";
 import { randomKey } from "./writes.js";
 
@@ -58,6 +59,8 @@ export interface TenantClosure extends Sweep {
   erased: number;
   /** How many of those await the destruction of their keys. */
   pending: number;
+  /** Those of the `unencrypted` puts whose keys have had a subject. */
+  plaintext: Plaintext;
 }
 
 export interface TenantOptions extends CallOptions {
@@ -156,9 +159,9 @@ export async function setRetention(
 export async function closeTenant(
   transport: Transport,
   name: string,
-  options: CallOptions,
+  options: CloseTenantOptions,
 ): Promise<TenantClosure> {
-  checkOptions(options, ["signal"]);
+  checkOptions(options, ["signal", "acceptPlaintext"]);
   const parts: Fields[] = [];
   let cursor = "";
   do {
@@ -172,6 +175,7 @@ export async function closeTenant(
     complete: sweep.held.length + sweep.otherSubjects.length === 0,
     erased: sumOf(parts, "erased"),
     pending: sumOf(parts, "pending"),
+    plaintext: mergePlaintext(parts.map(plaintextPartOf)),
     ...sweep,
   };
 }

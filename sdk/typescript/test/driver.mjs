@@ -21,6 +21,7 @@ const KINDS = [
   [scribe.VerificationError, "verification"],
   [scribe.InconclusiveError, "inconclusive"],
   [scribe.IncompleteError, "incomplete"],
+  [scribe.PlaintextError, "plaintext"],
   [scribe.UnprovableError, "unprovable"],
   [scribe.InvalidArgumentError, "invalid"],
   [scribe.TrustStoreError, "invalid"],
@@ -37,6 +38,13 @@ const cancel = (r) => ({ signal: r.cancel_ms && AbortSignal.timeout(r.cancel_ms)
 const bounds = (r) => defined({ min: r.min && BigInt(r.min), max: r.max && BigInt(r.max) });
 const writing = (r) => ({ idempotencyKey: r.idempotency_key, prove: r.prove });
 const accepting = (r) => defined({ allowIncomplete: r.allow_incomplete });
+const erasureOf = ({ plaintext, receipt, closure }) => ({
+  count: plaintext.count,
+  keys: plaintext.examples.map(({ key }) => key),
+  is_incomplete: plaintext.incomplete !== undefined,
+  receipt: receipt?.json,
+  is_closed: closure?.complete,
+});
 const selecting = (r) => ({
   filter: r.filter?.map((expression) => `(${expression})`).join(" and "),
   limit: r.limit,
@@ -185,7 +193,15 @@ const operations = {
       }),
     ),
   watch: (r) => collect(client.watch(watching(r))),
-  erase: (r) => client.erase(r.subject ?? { id: r.subject_id }).then(() => ({})),
+  async erase(r) {
+    const options = { acceptPlaintext: r.accept_plaintext };
+    const receipt = await client.erase(r.subject ?? { id: r.subject_id }, options);
+    return erasureOf({ plaintext: receipt.plaintext, receipt });
+  },
+  async close_tenant(r) {
+    const closure = await client.closeTenant(r.name, { acceptPlaintext: r.accept_plaintext });
+    return erasureOf({ plaintext: closure.plaintext, closure });
+  },
   erasure_receipt: (r) => client.erasureReceipt(r.subject_id).then(() => ({})),
   subject_records: (r) => collect(client.subjectRecords(r.subject)),
   watch_batches: (r) => collect(client.watchBatches(watching(r)), (batch) => batch.map(entryOf)),
@@ -319,6 +335,7 @@ for await (const line of createInterface({ input: process.stdin })) {
       key: encode(error.keyBytes),
       balance: error.balance?.toString(),
       idempotency_key: error.idempotencyKey,
+      erasure: kind === "plaintext" ? erasureOf(error) : undefined,
     };
   }
   console.log(

@@ -542,7 +542,7 @@ test("the search for plaintext skips the keys that have none", async () => {
   const c = new Client(ledger.url, { fetch: counting });
   const plain = await c.put("mixed/b", "v");
   for (const key of "abc") await c.put("mixed/" + key, "v", { subject: "mixed" });
-  const { subjectId } = await c.erase("mixed");
+  const { subjectId } = await c.erase("mixed", { acceptPlaintext: true });
   requests = 0;
   expect((await collect(c.plaintextVersions(subjectId))).map((e) => e.seq)).toEqual([plain.seq]);
   expect(requests).toBe(2);

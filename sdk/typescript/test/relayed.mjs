@@ -247,7 +247,7 @@ const CALLS = {
     result.outcomes = [await toHoldOutcome(client.void(c.transfers[0].key))];
   },
   async erase(client, c, result) {
-    const options = { allPrefixes: c.key === ALL_PREFIXES_SUBJECT };
+    const options = { allPrefixes: c.key === ALL_PREFIXES_SUBJECT, acceptPlaintext: true };
     const { seq, checkpoint } = await client.erase(c.key, options);
     Object.assign(result, { seq, checkpoint: checkpoint.size });
   },

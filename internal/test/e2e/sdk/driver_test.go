@@ -54,7 +54,8 @@ import (
 //	evidence  prefix, start, end, history, as_of_time, from_time,       the records; writes the page
 //	          to_time, index, eq, neighbors, auditor, path
 //	check_evidence  path, verify                                        the records
-//	erase     subject or subject_id                                     {}
+//	erase     subject or subject_id, accept_plaintext                   an sdkErasure
+//	close_tenant  name, accept_plaintext                                an sdkErasure
 //	erasure_receipt  subject_id                                         {}
 //	subject_records  subject                                            all entries
 //	relayed   call, a dishonest.Call                                    a dishonest.Result
@@ -95,6 +96,7 @@ func TestSDK(t *testing.T) {
 		"resume":        sdkResume,
 		"resumed-query": sdkResumedQuery,
 		"incomplete":    sdkIncomplete,
+		"plaintext":     sdkPlaintext,
 		"not-reached":   sdkNotReached,
 		"lists":         sdkLists,
 		"bank":          sdkBank,
@@ -174,14 +176,16 @@ func (g driverGroup) run(stage string, test func(t *testing.T, d *driver)) {
 type sdkAnswer struct {
 	OK json.RawMessage `json:"ok"`
 	// Kind is condition_failed, unauthenticated, forbidden, server, unavailable, outcome_unknown,
-	// verification, inconclusive, incomplete, unprovable, add_rejected, cancelled, invalid (rejected before
-	// sending), or crash for anything else.
+	// verification, inconclusive, incomplete, plaintext, unprovable, add_rejected, cancelled, invalid
+	// (rejected before sending), or crash for anything else.
 	Kind           string `json:"error"`
 	Message        string `json:"message"`
 	Code           string `json:"code"`            // of the HTTP API, if any
 	IdempotencyKey string `json:"idempotency_key"` // with outcome_unknown
 	Key            []byte `json:"key"`             // with add_rejected
 	Balance        string `json:"balance"`         // likewise
+
+	Erasure sdkErasure `json:"erasure"` // with plaintext
 }
 
 func (a sdkAnswer) String() string {

@@ -53,6 +53,7 @@ func (g *goDriver) serve(r sdkRequest) sdkAnswer {
 	}
 	a := sdkAnswer{Kind: "unavailable", Message: err.Error()}
 	rejection, isRejection := errors.AsType[*client.Error](err)
+	var plaintext *client.PlaintextError
 	switch unknown, isUnknown := errors.AsType[*client.OutcomeUnknownError](err); {
 	case ctx.Err() == context.Canceled:
 		a.Kind = "cancelled"
@@ -66,6 +67,8 @@ func (g *goDriver) serve(r sdkRequest) sdkAnswer {
 		a.Kind = "inconclusive"
 	case errors.Is(err, client.ErrIncomplete):
 		a.Kind = "incomplete"
+	case errors.As(err, &plaintext):
+		a.Kind, a.Erasure = "plaintext", erasureOf(plaintext.Plaintext, plaintext.Receipt, plaintext.Closure)
 	case errors.Is(err, client.ErrUnprovable):
 		a.Kind = "unprovable"
 	case errors.Is(err, integer.ErrRange):
@@ -132,8 +135,9 @@ func (g *goDriver) dispatch(ctx context.Context, r sdkRequest) (any, error) {
 	case "watch_erasures":
 		return g.watchErasures(ctx, r.watchOptions(), fieldOf[int](r, "count"))
 	case "erase":
-		_, err := g.c.Erase(ctx, subject)
-		return struct{}{}, err
+		return g.erase(ctx, subject, r)
+	case "close_tenant":
+		return g.closeTenant(ctx, r)
 	case "erasure_receipt":
 		_, err := g.c.ErasureReceipt(ctx, subject.ID)
 		return struct{}{}, err

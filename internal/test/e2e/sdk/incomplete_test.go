@@ -52,43 +52,45 @@ func newPaymentLedger(t *testing.T) *paymentLedger {
 	return l
 }
 
-// sdkIncomplete checks which verified results fail because a filter or an index could not evaluate a document.
+// sdkIncomplete checks which results fail because a filter or an index could not evaluate a document.
 func sdkIncomplete(t *testing.T) {
 	const sinceMarch = `at >= date("2026-03-01")`
 	l := newPaymentLedger(t)
 	filtered := func(r sdkRequest, filters ...string) sdkRequest { return r.with("filter", filters) }
 	forEachLanguage(t, func(t *testing.T, d *driver) {
 		path := filepath.Join(t.TempDir(), "evidence.html")
-		readsOf := func(folder string) []sdkRequest {
+		readsOf := func(folder string, isVerified bool) []sdkRequest {
 			prefix := "p/" + folder + "/"
-			return []sdkRequest{
+			lists := []sdkRequest{
 				filtered(prefixRequest("range", prefix), sinceMarch),
 				filtered(prefixRequest("range", prefix), sinceMarch).with("limit", 1),
 				filtered(prefixRequest("entries", prefix), sinceMarch),
 				filtered(keyRequest("history", prefix+"1"), sinceMarch),
 				{"op": "query", "index": folder},
 				{"op": "query", "index": folder, "limit": 1},
-				{"op": "evidence", "index": folder, "path": path},
-				{"op": "check_evidence", "path": path, "verify": l.verify},
 			}
+			if !isVerified {
+				return lists
+			}
+			return append(lists,
+				sdkRequest{"op": "evidence", "index": folder, "path": path},
+				sdkRequest{"op": "check_evidence", "path": path, "verify": l.verify})
 		}
 		for _, secret := range l.secrets {
-			d.open(sdkRequest{"verify": l.verify, "access_key": secret}, l.url)
-			for _, r := range append(readsOf("good"), readsOf("gone")...) {
-				d.decode(r, new(any))
-			}
-			for _, r := range readsOf("bad") {
-				d.decode(r.with("allow_incomplete", true), new(any))
-				d.wantError(r, "incomplete")
-			}
+			for _, verify := range [][]string{l.verify, nil} {
+				isVerified := verify != nil
+				d.open(sdkRequest{"verify": verify, "access_key": secret}, l.url)
+				for _, r := range append(readsOf("good", isVerified), readsOf("gone", isVerified)...) {
+					d.decode(r, new(any))
+				}
+				for _, r := range readsOf("bad", isVerified) {
+					d.decode(r.with("allow_incomplete", true), new(any))
+					d.wantError(r, "incomplete")
+				}
 
-			// Another condition rules out the payment, whatever its time is.
-			d.decode(filtered(prefixRequest("range", "p/bad/"), sinceMarch, `kind == "sale"`), new(any))
-
-			// Without verification, the same lists only warn.
-			d.open(sdkRequest{"access_key": secret}, l.url)
-			d.decode(filtered(prefixRequest("range", "p/bad/"), sinceMarch), new(any))
-			d.decode(sdkRequest{"op": "query", "index": "bad"}, new(any))
+				// Another condition rules out the payment, whatever its time is.
+				d.decode(filtered(prefixRequest("range", "p/bad/"), sinceMarch, `kind == "sale"`), new(any))
+			}
 		}
 	})
 }

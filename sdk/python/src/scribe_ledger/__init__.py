@@ -55,6 +55,7 @@ from ._offline import (
     check_range,
 )
 from ._operations import Add, Check, Delete, Operation, Put
+from ._plaintext_error import PlaintextError
 from ._results import (
     Audited,
     Batch,
@@ -73,6 +74,8 @@ from ._results import (
     IndexField,
     Namesake,
     Namesakes,
+    Plaintext,
+    PlaintextVersion,
     Proven,
     Receipt,
     Remains,
@@ -135,6 +138,9 @@ __all__ = [
     "NotFoundError",
     "Operation",
     "OutcomeUnknownError",
+    "Plaintext",
+    "PlaintextError",
+    "PlaintextVersion",
     "ProtocolError",
     "Proven",
     "Put",

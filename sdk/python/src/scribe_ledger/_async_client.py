@@ -48,6 +48,7 @@ from ._io import IO, AsyncIO
 from ._key_chain import add_key_chain
 from ._operations import NO_JSON, Add, Delete, Operation, Put
 from ._paging import list_history, list_query, list_range
+from ._plaintext_error import require_no_plaintext
 from ._proof_choice import ProofOptions
 from ._proof_fetcher import ProofFetcher
 from ._proofs.audit import load_auditor
@@ -527,6 +528,7 @@ class AsyncClient:
         subject_id: str | None = None,
         tenant: str | None = None,
         all_prefixes: bool = False,
+        accept_plaintext: bool = False,
     ) -> ErasureReceipt:
         """Destroy the keys of a subject, so that nobody can read its values again.
 
@@ -537,10 +539,16 @@ class AsyncClient:
 
         The call fails with subject_ambiguous if the values are under the prefixes of several
         writers or tenants, unless `all_prefixes` states that they are all one person's.
+
+        If the subject's keys have versions without a subject, or the search for those fails, the
+        call erases the subject and raises PlaintextError, unless `accept_plaintext` is set.
         """
         known_size = self._verified.own.known_size if self._verified else 0
         receipt = await self._subjects.erase(subject, subject_id, tenant, known_size, all_prefixes)
-        return await add_key_chain(self._transport, receipt)
+        receipt = await add_key_chain(self._transport, receipt)
+        if receipt.plaintext and not accept_plaintext:
+            require_no_plaintext(receipt.plaintext, receipt=receipt)
+        return receipt
 
     async def erasure_receipt(self, subject_id: str) -> ErasureReceipt:
         """Return the receipt of an earlier erasure, which does not have the subject's name.
@@ -623,12 +631,18 @@ class AsyncClient:
         """Iterate over the tenants by name. A provisioner sees only those that it created."""
         return self._tenants.iterate()
 
-    async def close_tenant(self, name: str) -> TenantClosure:
+    async def close_tenant(self, name: str, *, accept_plaintext: bool = False) -> TenantClosure:
         """Revoke a tenant's access keys, erase its subjects, and report what remains readable.
 
         This cannot be undone. Call it again after a failure, or once a legal hold is released.
+
+        If a key that has had a subject also has versions without one, or the search for those
+        fails, it closes the tenant and raises PlaintextError, unless `accept_plaintext` is set.
         """
-        return await self._tenants.close(name)
+        closure = await self._tenants.close(name)
+        if not accept_plaintext:
+            require_no_plaintext(closure.plaintext, closure=closure)
+        return closure
 
     async def hold_tenant(self, name: str) -> Tenant:
         """Place a legal hold on all present and future subjects of a tenant. It needs an admin."""
@@ -829,7 +843,7 @@ class AsyncClient:
         )
         read = list_history(self._reads, encode_key(key), as_of, listing, reverse, after)
         entries = self._start_list(read, as_of, after, stale, max_staleness, limit)
-        return self._check_complete(entries, omissions, allow_incomplete)
+        return omissions.check_after(entries, allow_incomplete=allow_incomplete)
 
     def statement(
         self,
@@ -881,7 +895,8 @@ class AsyncClient:
         the cursor's. If a restore has lost that state, ServerError has the code history_changed.
 
         A verifying client raises InconclusiveError if the ledger has not reached the seq `as_of`.
-        If the filter could not evaluate some values, it raises IncompleteError after the last
+
+        If the filter could not evaluate some values, the list raises IncompleteError after the last
         entry, unless `allow_incomplete` is set.
         """
         check_as_of(as_of)
@@ -892,7 +907,7 @@ class AsyncClient:
         )
         read = list_range(self._reads, keys, as_of, listing, reverse, after)
         entries = self._start_list(read, as_of, after, stale, max_staleness, limit)
-        return self._check_complete(entries, omissions, allow_incomplete)
+        return omissions.check_after(entries, allow_incomplete=allow_incomplete)
 
     def query(
         self,
@@ -923,8 +938,8 @@ class AsyncClient:
         arguments are those of `range`.
 
         Before the first result, `on_coverage` learns whether the answer may omit documents, and
-        thereby accepts such an answer. Without it, the answer logs a warning, and a verifying
-        client raises IncompleteError after the last result, unless `allow_incomplete` is set.
+        thereby accepts such an answer. Without it, the answer logs a warning, and raises
+        IncompleteError after the last result, unless `allow_incomplete` is set.
         """
         check_as_of(as_of)
         search = to_search(index, eq, from_, to, history)
@@ -940,7 +955,7 @@ class AsyncClient:
         report = on_coverage or note_coverage
         read = list_query(self._reads, search, as_of, listing, reverse, after, report)
         entries = self._start_list(read, as_of, after, stale, max_staleness, limit)
-        return self._check_complete(entries, omissions, allow_incomplete)
+        return omissions.check_after(entries, allow_incomplete=allow_incomplete)
 
     def uncovered(
         self,
@@ -992,7 +1007,7 @@ class AsyncClient:
         read = partial(self._reads.entries, to_bytes(prefix, "prefix"), first, after, listing)
         preceding = first - 1 if first else None
         entries = self._start_list(read, preceding, after, stale, max_staleness, limit)
-        return self._check_complete(entries, omissions, allow_incomplete)
+        return omissions.check_after(entries, allow_incomplete=allow_incomplete)
 
     def watch(
         self,
@@ -1104,13 +1119,6 @@ class AsyncClient:
         if self._verified and isinstance(as_of, int) and after is None:
             read = self._verified.reached.guard_list(as_of, read)
         return take(self._stale.iterate(read, stale, max_staleness), limit)
-
-    def _check_complete(
-        self, entries: Entries, omissions: Omissions, allow_incomplete: bool
-    ) -> Entries:
-        if not self._verified:
-            return entries
-        return omissions.check_after(entries, allow_incomplete=allow_incomplete)
 
 
 def _check_version(seq: int | None, as_of: AsOf) -> None:

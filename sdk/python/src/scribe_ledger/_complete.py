@@ -1,4 +1,4 @@
-"""Fails a verified list or an evidence file that could not evaluate some documents."""
+"""Fails a list or an evidence file that could not evaluate some documents."""
 
 from contextlib import aclosing
 

@@ -153,7 +153,7 @@ class ProtocolError(ScribeError):
 
 
 class IncompleteError(ScribeError):
-    """A filter or an index could not evaluate some documents, so a verified result may omit them.
+    """A filter or an index could not evaluate some documents, so a result may omit them.
 
     A list raises it after its last entry. `allow_incomplete=True` accepts such a result.
     """

@@ -72,7 +72,7 @@ class Listing:
     page_size: int = 1000
     # The caller drops the entries of other times, so a verified list fetches nothing for them.
     needed: Period = ALWAYS
-    # If set, a verified list counts in it, and leaves the report to the caller.
+    # If set, the list counts in it, and leaves the report to the caller.
     unreadable: UnreadableValues | None = None
 
     def __post_init__(self) -> None:
@@ -344,38 +344,38 @@ class Reads:
         if trail.restart:
             params |= {"cursor": trail.restart}
         start = trail.restart
-        async with UnreadableValues() as unreadable:
-            while True:
-                target = build_target(path, key, params)
-                request = Request("GET", target, position_header(position), is_compared=True)
-                response = await self._transport.send(request, consistency)
-                is_filtered = "X-Scribe-Filtered" in response.headers
-                with parsing(f"page of {path}"):
-                    page = json.loads(response.body)
-                    entries = [parse_entry(fields) for fields in page["entries"]]
-                    # Unlike a seq, a position lets the server detect that the history has changed.
-                    cursor = page.get("next") and response.headers.get(
-                        "X-Scribe-Position", page["next"]
-                    )
-                    if not isinstance(cursor, str | None):
-                        raise TypeError("next is not a string")
-                    unreadable.add_page(response)
-                if entries and listing.is_filtered and not is_filtered:
-                    raise ProtocolError("the filter was not applied; a proxy may have dropped it")
-                # Both limit the work for a page.
-                may_be_empty = is_filtered or path == "/v1/index/"
-                if cursor and (cursor == params.get("cursor") or not (entries or may_be_empty)):
-                    raise ProtocolError(f"a page of {path} makes no progress")
-                if on_page:
-                    on_page(response.headers)
-                trail.begin_page(PAGE, start)
-                for entry in filter(None, entries):
-                    yield entry
-                if not cursor:
-                    return
-                params, start = params | {"cursor": cursor}, cursor.encode()
-                if path == "/v1/entries":
-                    params.pop("from", None)
+        while True:
+            target = build_target(path, key, params)
+            request = Request("GET", target, position_header(position), is_compared=True)
+            response = await self._transport.send(request, consistency)
+            is_filtered = "X-Scribe-Filtered" in response.headers
+            with parsing(f"page of {path}"):
+                page = json.loads(response.body)
+                entries = [parse_entry(fields) for fields in page["entries"]]
+                # Unlike a seq, a position lets the server detect that the history has changed.
+                cursor = page.get("next") and response.headers.get(
+                    "X-Scribe-Position", page["next"]
+                )
+                if not isinstance(cursor, str | None):
+                    raise TypeError("next is not a string")
+                if listing.unreadable:
+                    listing.unreadable.add_page(response)
+            if entries and listing.is_filtered and not is_filtered:
+                raise ProtocolError("the filter was not applied; a proxy may have dropped it")
+            # Both limit the work for a page.
+            may_be_empty = is_filtered or path == "/v1/index/"
+            if cursor and (cursor == params.get("cursor") or not (entries or may_be_empty)):
+                raise ProtocolError(f"a page of {path} makes no progress")
+            if on_page:
+                on_page(response.headers)
+            trail.begin_page(PAGE, start)
+            for entry in filter(None, entries):
+                yield entry
+            if not cursor:
+                return
+            params, start = params | {"cursor": cursor}, cursor.encode()
+            if path == "/v1/entries":
+                params.pop("from", None)
 
     def _check_digest(self, header: str, body: bytes, sink: Spool | None) -> None:
         digest = (sink.hash if sink else sha256(body)).digest()

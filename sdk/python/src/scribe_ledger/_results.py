@@ -296,6 +296,33 @@ class Remains(Serializable):
 
 
 @dataclass(frozen=True, slots=True)
+class PlaintextVersion(Serializable):
+    """A put that no erasure affects. `subject_id` is a subject that its key has had."""
+
+    seq: int
+    key: str
+    subject_id: str
+
+
+@dataclass(frozen=True, slots=True)
+class Plaintext(Serializable):
+    """The versions that an erasure or a closing leaves readable. It is not proven.
+
+    Attributes:
+        count: The puts without a subject, under the keys that have had an erased subject.
+        examples: Up to 10 of them, of keys that the caller may list.
+        searched_from: The subject's values before this seq predate feature level 7, and were
+            skipped. `plaintext_versions` searches them too.
+        incomplete: Why the search has failed. `count` is then a lower bound.
+    """
+
+    count: int = 0
+    examples: tuple[PlaintextVersion, ...] = ()
+    searched_from: int = 0
+    incomplete: str | None = None
+
+
+@dataclass(frozen=True, slots=True)
 class Namesake(Serializable):
     """Another subject of the same name, with `count` readable values, such as entry `seq`."""
 
@@ -322,7 +349,7 @@ class ErasureReceipt(Serializable):
     content of a receipt file. If that receipt is not `complete`, `pending_reason` states why, and
     `destroy_at` when the keys will be destroyed, if that is known. `left` is set if the erasure
     leaves, or may leave, readable values under the same name. `erase` also reports what `remains`
-    readable besides values. None of these four is proven.
+    readable besides values, and the `plaintext` that it leaves. None of these five is proven.
 
     With `expired`, the subject's latest erasure was an expiry, which leaves newer values readable.
     `was_erased` states whether the person was erased at some time. Both are proven.
@@ -343,6 +370,7 @@ class ErasureReceipt(Serializable):
     remains: Remains | None = field(default=None, compare=False)
     expired: bool = False
     was_erased: bool = True
+    plaintext: Plaintext | None = field(default=None, compare=False)
 
     @property
     def complete(self) -> bool:

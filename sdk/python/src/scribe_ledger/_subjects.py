@@ -20,6 +20,7 @@ from ._errors import (
     require,
 )
 from ._log import warn
+from ._plaintext import finish_plaintext_search
 from ._proof_fetcher import ProofFetcher
 from ._proofs.envelope import SubjectClaim
 from ._proofs.erasure import check_erased, check_receipt
@@ -95,9 +96,13 @@ class Subjects:
                 f"the erasure of subject {receipt.subject_id} {leaves} readable values of the same "
                 "name; see `left`"
             )
-        reason = fields.get("pending_reason")
         return replace(
-            receipt, pending_reason=reason, destroy_at=destroy_at, left=left, remains=remains
+            receipt,
+            pending_reason=fields.get("pending_reason"),
+            destroy_at=destroy_at,
+            left=left,
+            remains=remains,
+            plaintext=await finish_plaintext_search(self._transport, fields),
         )
 
     async def fetch_receipt(self, subject_id: str, consistency: Consistency) -> ErasureReceipt:

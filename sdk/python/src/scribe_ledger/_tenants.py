@@ -24,7 +24,8 @@ from ._admin import (
 )
 from ._encoding import check_int, check_time, format_time
 from ._errors import OutcomeUnknownError, ServerError
-from ._results import Remains
+from ._plaintext import get_plaintext_part, merge_plaintext
+from ._results import Plaintext, Remains
 from ._serializable import Serializable
 from ._transport import Transport
 from ._wire import Request, build_target, parse_uint, parsing
@@ -87,6 +88,7 @@ class TenantClosure(Serializable):
         unencrypted: The number of puts without a subject, which no erasure affects.
         tenant_hold: The whole tenant is on legal hold.
         remains: What stays readable besides values.
+        plaintext: Those of the `unencrypted` puts whose keys have had a subject.
     """
 
     complete: bool
@@ -97,6 +99,7 @@ class TenantClosure(Serializable):
     unencrypted: int
     tenant_hold: bool = False
     remains: Remains | None = field(default=None, compare=False)
+    plaintext: Plaintext = field(default_factory=Plaintext, compare=False)
 
 
 class Tenants:
@@ -238,4 +241,5 @@ def _merge_closure(parts: list[Fields]) -> TenantClosure:
             unencrypted=sum_counts(parts, "unencrypted"),
             tenant_hold=any(part.get("tenant_hold") for part in parts),
             remains=parse_remains(parts[-1]),
+            plaintext=merge_plaintext([get_plaintext_part(part) for part in parts]),
         )

@@ -1,4 +1,4 @@
-// Fails a verified list or an evidence file that could not evaluate some documents.
+// Fails a list or an evidence file that could not evaluate some documents.
 
 import { IncompleteError } from "../errors.js";
 import type { IndexCoverage } from "../verify/definition.js";

@@ -25,7 +25,7 @@ export interface Filtering {
 }
 
 /**
- * Reads a list and applies the options that select among its entries. A verified list then fails if
+ * Reads a list and applies the options that select among its entries. The list then fails if
  * it may omit documents, for which `read` can add causes to `omissions`.
  */
 export async function* selectEntries(
@@ -51,8 +51,7 @@ export async function* selectEntries(
 
     // A list that ends at its limit fails too, because an omitted document may belong before the
     // last result. The error replaces the filter's warnings.
-    if (filtering.isLocal && !options.allowIncomplete)
-      requireComplete([...unreadable.takeWarnings(), ...omissions]);
+    if (!options.allowIncomplete) requireComplete([...unreadable.takeWarnings(), ...omissions]);
   } finally {
     unreadable.report();
   }
