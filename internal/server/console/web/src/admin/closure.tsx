@@ -1,5 +1,15 @@
 import { useSession } from "../session.js";
-import { Button, ConfirmDialog, Dialog, Facts, Field, UserText, formatCount } from "../ui/index.js";
+import {
+  Button,
+  ConfirmDialog,
+  Dialog,
+  Facts,
+  Field,
+  Notice,
+  UserText,
+  formatCount,
+  plural,
+} from "../ui/index.js";
 import { ALWAYS_REMAINS, Leftovers, type SweepPart, sumOf } from "./remains.js";
 import { tenantPath } from "./tenant.js";
 
@@ -7,6 +17,8 @@ import { tenantPath } from "./tenant.js";
 interface Part extends SweepPart {
   erased: number;
   pending: number;
+  /** Those of the unencrypted versions whose keys have had a subject. */
+  plaintext: { count: number; incomplete?: string };
   next?: string;
 }
 
@@ -72,6 +84,31 @@ export function TypeName({ name }: { name: string }) {
   );
 }
 
+/** Warns of the versions that stay readable although they are probably about the erased people. */
+function PlaintextNotices({ parts }: { parts: Part[] }) {
+  const count = sumOf(parts, (part) => part.plaintext.count);
+  const incomplete = parts.find((part) => part.plaintext.incomplete)?.plaintext.incomplete;
+  return (
+    <>
+      {count > 0 && (
+        <Notice tone="warning" title={`Still readable: ${plural(count, "version")} in plaintext`}>
+          <p>
+            Their keys have had a subject, but these versions were written without one, so nothing
+            can remove them.
+          </p>
+        </Notice>
+      )}
+      {incomplete && (
+        <Notice tone="warning" title="Versions in plaintext may remain">
+          <p>
+            The search for them has failed: <UserText text={incomplete} />. Close the tenant again.
+          </p>
+        </Notice>
+      )}
+    </>
+  );
+}
+
 /** Shows what a closure has erased, and what remains readable. */
 export function ClosureReport({ closure, onClose }: { closure: Closure; onClose(): void }) {
   const { name, parts } = closure;
@@ -92,6 +129,7 @@ export function ClosureReport({ closure, onClose }: { closure: Closure; onClose(
           ),
         }}
       />
+      <PlaintextNotices parts={parts} />
       <Leftovers
         parts={parts}
         remedy="Once an admin has released the holds, close the tenant again."

@@ -4,7 +4,7 @@
 import type { Ledger } from "../verify/ledger.js";
 import { PAGE_SIZE, type Page } from "./listing.js";
 import type { Query } from "./query.js";
-import { type Row, collect, isOwnRecord, proveRows, proveRun } from "./rows.js";
+import { BROWSING, type Row, collect, isOwnRecord, proveRows, proveRun } from "./rows.js";
 
 const PROBE_ENTRIES = 256;
 /** After this many requests, a page ends with the rows that it has. */
@@ -17,7 +17,7 @@ export async function listChanges(
   signal: AbortSignal,
 ): Promise<Page> {
   const { prefix, filter, op, fromTime, toTime } = query;
-  const selection = { prefix, filter, op, fromTime, toTime, keysOnly: true, signal };
+  const selection = { prefix, filter, op, fromTime, toTime, ...BROWSING, signal };
   // `listed` has all changes from `end` on. One request cannot list those from `floor` on.
   const listed: Row[] = [];
   let end = query.from === undefined ? await findEnd(ledger, signal) : query.from + 1n;

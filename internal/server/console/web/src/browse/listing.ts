@@ -6,6 +6,7 @@ import { type Ledger, lacksListProof } from "../verify/ledger.js";
 import { type Key, afterFolder, afterKey, folderOf, isSameKey } from "./keys.js";
 import { type Query, countFilters, momentOf } from "./query.js";
 import {
+  BROWSING,
   type Row,
   collect,
   expectMatch,
@@ -115,7 +116,7 @@ export async function listVersions(
 /** Lists one row more than a page. It skips the rest of each folder, however large that is. */
 async function scan(plain: Client, query: Query, moment: Moment, signal: AbortSignal) {
   const { prefix, filter, fromTime, toTime } = query;
-  const selection = { prefix, filter, fromTime, toTime, ...moment, keysOnly: true, signal };
+  const selection = { prefix, filter, fromTime, toTime, ...moment, ...BROWSING, signal };
   const isFlat = query.isFlat || countFilters(query) > 0;
   const rows: KeyRow[] = [];
   for (

@@ -166,6 +166,12 @@ export async function proveRun(
   return entries.map((entry) => toRow(entry, { proven: "inclusion" }));
 }
 
+/**
+ * The options of the list behind a page. The page shows a hint if its filter could not read some values,
+ * so the list need not fail.
+ */
+export const BROWSING = { keysOnly: true, allowIncomplete: true };
+
 /** Reports whether the ledger wrote an entry to record a key filter or an extract. */
 export function isOwnRecord({ op, principal }: Row): boolean {
   return op === "delete" && principal === ":filter";

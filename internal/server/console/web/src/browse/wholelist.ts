@@ -21,6 +21,7 @@ const [BATCH_ROWS, BATCH_VALUE_BYTES] = [50, 1 << 20];
 const BUNDLE_ENTRIES = 256n;
 
 type Selection = Pick<Query, "prefix" | "filter" | "op" | "fromTime" | "toTime"> & {
+  allowIncomplete: boolean;
   signal: AbortSignal;
 };
 type Rows = AsyncGenerator<Row, void>;
@@ -32,11 +33,11 @@ export async function* readWholeList(
   allowIncomplete: boolean,
   signal: AbortSignal,
 ): Rows {
-  if (query.view === "changes") return yield* readChanges(ledger, query, signal);
+  if (query.view === "changes") return yield* readChanges(ledger, query, allowIncomplete, signal);
 
   const { prefix, filter, fromTime, toTime, search } = query;
   let omitsErased = false;
-  // The SDK rejects only a verified answer, but an unverified one needs the user's consent too.
+  // The SDK leaves the decision about uncovered documents to a caller that has this callback.
   const onCoverage = (coverage: IndexCoverage): void => {
     if (mayOmitReadable(coverage) && !allowIncomplete) throw new IncompleteError();
     omitsErased = !coverage.complete && !mayOmitReadable(coverage);
@@ -63,9 +64,14 @@ export async function* readWholeList(
 }
 
 /** Yields the changes that the node selects, oldest first, and proves them page by page. */
-async function* readChanges(ledger: Ledger, query: Query, signal: AbortSignal): Rows {
+async function* readChanges(
+  ledger: Ledger,
+  query: Query,
+  allowIncomplete: boolean,
+  signal: AbortSignal,
+): Rows {
   const { prefix, filter, op, fromTime, toTime } = query;
-  const selection = { prefix, filter, op, fromTime, toTime, signal };
+  const selection = { prefix, filter, op, fromTime, toTime, allowIncomplete, signal };
   for (let from = 0n; ;) {
     const page = await collect(
       ledger.plain.entries({ ...selection, from, limit: PAGE_ROWS, keysOnly: true }),
