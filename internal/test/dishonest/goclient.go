@@ -399,13 +399,12 @@ func (g *goCall) subjectRecords() error {
 
 func (g *goCall) erase() (err error) {
 	var receipt *client.ErasureReceipt
-	switch {
-	case g.Op == ErasureReceipt:
+	if g.Op == ErasureReceipt {
 		receipt, err = g.c.ErasureReceipt(g.ctx, g.Key)
-	case g.Key == subjects[0]: // Without tenants, both calls erase the same values.
-		receipt, err = g.c.EraseAllPrefixes(g.ctx, client.Subject{Name: g.Key})
-	default:
-		receipt, err = g.c.Erase(g.ctx, client.Subject{Name: g.Key})
+	} else {
+		// Without tenants, AllPrefixes erases the same values. The documents also have versions without a subject.
+		o := client.EraseOptions{AllPrefixes: g.Key == subjects[0], AcceptPlaintext: true}
+		receipt, err = g.c.EraseWithOptions(g.ctx, client.Subject{Name: g.Key}, o)
 	}
 	if err != nil {
 		return err

@@ -28,10 +28,12 @@ func (w *world) erase(subject string) {
 	w.logf("erase %s", subject)
 	before := w.readObjects(w.server.keyStore)
 	c := pick(w.rand, w.clients())
-	receipt, err := c.Erase(w.ctx, client.Subject{Name: subject})
+	o := client.EraseOptions{AcceptPlaintext: true} // A key's versions can have any subject, or none.
+	receipt, err := c.EraseWithOptions(w.ctx, client.Subject{Name: subject}, o)
 	if client.IsCode(err, client.CodeSubjectAmbiguous) {
 		// In the model, a name is one person under the prefixes of all writers.
-		receipt, err = c.EraseAllPrefixes(w.ctx, client.Subject{Name: subject})
+		o.AllPrefixes = true
+		receipt, err = c.EraseWithOptions(w.ctx, client.Subject{Name: subject}, o)
 	}
 	w.must(err)
 	after := w.readObjects(w.server.keyStore)

@@ -171,13 +171,15 @@ def test_list_follows_pages(admin: Client, proxy: Proxy, name: str) -> None:
 
 
 def test_closure_adds_up_its_parts(admin: Client, proxy: Proxy) -> None:
-    counts = {"erased": 2, "pending": 1, "unencrypted": 3, "held": []}
+    counts = {"erased": 2, "pending": 1, "unencrypted": 3, "held": [], "plaintext": {"count": 1}}
     parts = {
         "/v1/admin/tenants/t/close": counts | {"other_subjects": ["b"], "next": "1&"},
         "/v1/admin/tenants/t/close?cursor=1%26": counts | {"other_subjects": ["a", "b"]},
     }
     proxy.handle = lambda call: Reply(200, json.dumps(parts[call.target]).encode())
-    assert admin.close_tenant("t") == TenantClosure(False, 4, 2, (), ("a", "b"), 6)
+    closure = admin.close_tenant("t", accept_plaintext=True)
+    assert closure == TenantClosure(False, 4, 2, (), ("a", "b"), 6)
+    assert closure.plaintext.count == 2
 
 
 def test_invalid_arguments(admin: Client, proxy: Proxy) -> None:

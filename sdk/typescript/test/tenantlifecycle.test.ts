@@ -53,6 +53,7 @@ test.each(["admin", "signup"])("%s creates and closes a tenant", async (role) =>
     tenantHold: false,
     otherSubjects: [],
     unencrypted: 1,
+    plaintext: { count: 0, examples: [] },
     remains,
   };
   expect(await manager.closeTenant(tenant)).toEqual({
@@ -134,7 +135,8 @@ test("a list follows its pages", async () => {
 });
 
 test("a closure adds up its parts", async () => {
-  const counts = { erased: 2, pending: 1, unencrypted: 3, held: [] };
+  const plaintext = { count: 1, examples: [] };
+  const counts = { erased: 2, pending: 1, unencrypted: 3, held: [], plaintext };
   const parts: Record<string, object> = {
     "": { ...counts, other_subjects: ["b"], next: "1&" },
     "?cursor=1%26": { ...counts, other_subjects: ["a", "b"] },
@@ -142,7 +144,7 @@ test("a closure adds up its parts", async () => {
   const client = connect(keyOf("admin"), (url) =>
     Promise.resolve(Response.json(parts[new URL(url).search])),
   );
-  expect(await client.closeTenant("t")).toEqual({
+  expect(await client.closeTenant("t", { acceptPlaintext: true })).toEqual({
     complete: false,
     erased: 4,
     pending: 2,
@@ -150,6 +152,7 @@ test("a closure adds up its parts", async () => {
     held: [],
     otherSubjects: ["a", "b"],
     unencrypted: 6,
+    plaintext: { count: 2, examples: [] },
   });
 });
 
