@@ -39,7 +39,7 @@ func (b *Book) checkSuffix(i int) *Violation {
 	}
 
 	// A line matches its suffix only after its prefix, so w/x/ with /eur misses w/x/eur.
-	for shared := 1; shared <= len(line.Suffix); shared++ {
+	for shared := len(line.Suffix); shared > 0; shared-- {
 		if !strings.HasSuffix(line.Prefix, line.Suffix[:shared]) {
 			continue
 		}
