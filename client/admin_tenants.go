@@ -28,8 +28,8 @@ type Tenant struct {
 //
 // It fails with CodeTenantExists if an earlier call of the same access key has created this tenant, so
 // that a new customer cannot be given another's tenant. The call's own retries succeed. It fails with
-// CodeTenantConflict if the name is taken in another way or a prefix is taken, and for a provisioner if
-// a prefix was ever written.
+// CodeTenantConflict if the name is taken in another way or a prefix is taken, if the tenant would own only a
+// part of a book, and for a provisioner if a prefix was ever written.
 func (c *Client) CreateTenant(ctx context.Context, name string, prefixes ...string) (out Tenant, err error) {
 	return c.CreateTenantWithOptions(ctx, name, TenantOptions{Prefixes: prefixes})
 }
@@ -42,7 +42,9 @@ func (c *Client) CreateTenantIfAbsent(ctx context.Context, name string, prefixes
 // TenantOptions configures [Client.CreateTenantWithOptions].
 type TenantOptions struct {
 	Prefixes []string // the default is the name and a slash
-	IfAbsent bool     // see [Client.CreateTenantIfAbsent]
+	// PartialPrefix confirms Prefixes as [NewAccessKey.PartialPrefix] does.
+	PartialPrefix bool
+	IfAbsent      bool // see [Client.CreateTenantIfAbsent]
 	// ExistOK makes the call succeed, with Existed set, if the same access key has already created
 	// this tenant. It is for setup scripts, and not for a sign-up.
 	ExistOK bool
@@ -55,6 +57,9 @@ type TenantOptions struct {
 func (c *Client) CreateTenantWithOptions(ctx context.Context, name string, opts TenantOptions) (Tenant, error) {
 	// The id lets the node recognize a retry of this call.
 	request := map[string]any{"name": name, "prefixes": opts.Prefixes, "creation_id": rand.Text()}
+	if opts.PartialPrefix {
+		request["partial_prefix"] = true
+	}
 	if opts.IfAbsent {
 		request["if_absent"] = true
 	}

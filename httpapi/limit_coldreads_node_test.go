@@ -78,7 +78,7 @@ func (f *coldFixture) reads() map[string]routeReads {
 		"GET /v1/proof/latest/*key":  {cold: []string{"t/old/100?value=1"}},
 		"GET /v1/proof/history/*key": {cold: []string{"t/old/100"}},
 		"GET /v1/proof/range":        {cold: []string{"?prefix=t/old/1&limit=9"}},
-		"GET /v1/proof/evidence":     {cold: []string{"?prefix=t/old/10&values=1&neighbors=1"}},
+		"GET /v1/proof/evidence":     {cold: []string{"?prefix=t/old/10&partial_prefix=1&values=1&neighbors=1"}},
 		"GET /v1/proof/index/:name":  {cold: []string{"i?eq=c100&values=1"}},
 		"POST /v1/proof/state":       {cold: states, needsNode: true},
 		"POST /v1/proof/answer": {cold: []string{askKeys("t/old/010", "t/old/200"), askRange("t/old/1"),

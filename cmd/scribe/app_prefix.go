@@ -19,17 +19,3 @@ func checkListedPrefix(prefix string, isConfirmed bool) error {
 	}
 	return nil
 }
-
-// A prefixGuard checks the prefixes of a new tenant.
-type prefixGuard struct{ isConfirmed bool }
-
-func (g *prefixGuard) addFlag(cmd *cobra.Command) { addPartialPrefixFlag(cmd, &g.isConfirmed) }
-
-func (g *prefixGuard) check(prefixes ...string) error {
-	for _, prefix := range prefixes {
-		if err := checkListedPrefix(prefix, g.isConfirmed); err != nil {
-			return err
-		}
-	}
-	return nil
-}

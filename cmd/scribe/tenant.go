@@ -91,7 +91,6 @@ scribe tenant expire destroys the keys that have become due in the meantime.`,
 
 func newTenantCreateCommand(run *runner, out *printer) *cobra.Command {
 	var opts client.TenantOptions
-	var prefixes prefixGuard
 	cmd := &cobra.Command{
 		Use:   "create NAME",
 		Short: "Record a tenant and its prefixes",
@@ -107,16 +106,12 @@ scribe tenant retention. Repeating the creation with other months fails.`,
 		Args:    cobra.ExactArgs(1),
 	}
 	cmd.Flags().StringArrayVar(&opts.Prefixes, "prefix", nil, "a `PREFIX` of the tenant's keys (repeatable; default NAME/)")
-	prefixes.addFlag(cmd)
+	addPartialPrefixFlag(cmd, &opts.PartialPrefix)
 	cmd.Flags().BoolVar(&opts.IfAbsent, "if-absent", false, "report tenant_exists however the name is taken")
 	cmd.Flags().BoolVar(&opts.ExistOK, "exist-ok", false, "succeed if this access key has already created the tenant")
 	cmd.MarkFlagsMutuallyExclusive("if-absent", "exist-ok")
 	addMonthsFlag(cmd, &opts.Months)
 	return run.withClient(cmd, func(ctx context.Context, c *client.Client, args []string) error {
-		if err := prefixes.check(opts.Prefixes...); err != nil {
-			return err
-		}
-
 		t, err := c.CreateTenantWithOptions(ctx, args[0], opts)
 		if t.Existed && !out.json {
 			fmt.Fprintln(out.stderr, "scribe: the tenant already existed")
