@@ -618,7 +618,9 @@ class AsyncClient:
         final separator, as for `evidence`. This and the other calls about tenants need the role
         admin or provisioner, and their results are not verified.
         """
-        return await self._tenants.create(name, prefixes, partial_prefix, if_absent, exist_ok, months)
+        return await self._tenants.create(
+            name, prefixes, partial_prefix, if_absent, exist_ok, months
+        )
 
     async def tenant(self, name: str) -> Tenant:
         """Return a tenant, or raise ServerError with the code tenant_not_found.

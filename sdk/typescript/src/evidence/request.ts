@@ -57,7 +57,10 @@ export async function requestEvidence(
   await prover?.trust.load(context);
   const own = prover?.known.own;
   const { size: written = 0n, time: writtenAt } = own ?? {};
-  const query = { ...(form ?? { neighbors: true }), partial_prefix: options.partialPrefix === true };
+  const query = {
+    ...(form ?? { neighbors: true }),
+    partial_prefix: options.partialPrefix === true,
+  };
   const json = await fetchFile(transport, pathOf(asked, query), context);
   const statement = await verifyRangeEvidence(parseProof(json));
   const claim = toRangeClaim(statement.claim);
