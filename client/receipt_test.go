@@ -89,7 +89,7 @@ func TestErasureNeedsReceiptOfDestruction(t *testing.T) {
 	for _, destroyed := range []uint32{receipt.ErasedThrough - 1, receipt.ErasedThrough} {
 		c := clientFor(t, func(w http.ResponseWriter, _ *http.Request) {
 			json.NewEncoder(w).Encode(map[string]any{"subject_id": receipt.SubjectID, "erased_through": receipt.ErasedThrough,
-				"destroyed_through": destroyed, "receipt": json.RawMessage(receipt.JSON())})
+				"destroyed_through": destroyed, "receipt": json.RawMessage(receipt.JSON()), "plaintext": Plaintext{}})
 		})
 		got, err := c.Erase(t.Context(), Subject{ID: receipt.SubjectID})
 		if destroyed == receipt.ErasedThrough {

@@ -21,7 +21,7 @@ import (
 // TestSlowCommandsShowStatus holds each command's last request until the status line has been updated.
 func TestSlowCommandsShowStatus(t *testing.T) {
 	lastResponses := map[string]string{"seal": `{"segments":[]}`, "compact": `{"segments":[]}`,
-		"tier": `{"published":0}`, "scrub": `{"segments":0}`, "close": `{"erased":0}`}
+		"tier": `{"published":0}`, "scrub": `{"segments":0}`, "close": `{"erased":0,"plaintext":{"count":0}}`}
 	for args, want := range map[string]string{
 		"seal":                    "scribe seal: running (",
 		"tier":                    "scribe tier: 2.0 KiB left to upload (",
@@ -37,7 +37,7 @@ func TestSlowCommandsShowStatus(t *testing.T) {
 			case r.Method == http.MethodGet:
 				fmt.Fprint(w, `{"name":"shop","prefixes":["shop/"]}`)
 			case strings.HasSuffix(r.RequestURI, "/close"):
-				fmt.Fprint(w, `{"erased":500,"next":"more"}`)
+				fmt.Fprint(w, `{"erased":500,"plaintext":{"count":0},"next":"more"}`)
 			default:
 				ticks <- time.Now()
 				ticks <- time.Now() // is received once the first update is complete

@@ -115,11 +115,13 @@ test("a provisioner pages through its own tenants, and closes one in parts", asy
   await field(page, "Tenant name").fill("t11");
   await button(page, "Find").click();
   const first = { erased: 7, pending: 0, held: [], other_subjects: ["ab12"], unencrypted: 0 };
-  await page.route("**/t11/close", (route) => route.fulfill({ json: { ...first, next: "0" } }));
+  const json = { ...first, plaintext: { count: 2 }, next: "0" };
+  await page.route("**/t11/close", (route) => route.fulfill({ json }));
   await button(page, "Close t11").click();
   await field(page, "Type the tenant's name to confirm").fill("t11");
   await confirm("Close the tenant");
   await dialog.getByText("1 subject not owned by the tenant").waitFor();
+  await dialog.getByText("2 versions in plaintext").waitFor();
   expect(await dialog.innerText()).toMatch(/erased now\s+7/);
   expect(await signup.tenant("t11")).toMatchObject({ closed: true });
   expect(rejected).toEqual([]);
