@@ -111,6 +111,7 @@ var accessMatrix = []struct{ request, body, in string }{
 	{"POST /v1/admin/subjects/hold", "{}", "admin"},
 	{"POST /v1/admin/subjects/release", "{}", "admin"},
 	{"POST /v1/admin/subjects/replay", "{}", "admin"},
+	{"POST /v1/admin/revocations", "{}", "admin"},
 	{"POST /v1/admin/keystore/restore", "{}", "admin"},
 	{"POST /v1/admin/keystore/rotate", "{}", "admin"},
 	{"POST /v1/admin/keystore/sweep", "{}", "admin"},

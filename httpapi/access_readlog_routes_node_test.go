@@ -130,7 +130,7 @@ var otherRoutes = map[string]string{
 	"DELETE": `/{key} /v1/kv/{key} /v1/accounts /v1/admin/indexes/{name} /v1/admin/keys/{name}`,
 	"POST": `/v1/batch /v1/stream /v1/audits /v1/proof/audit /v1/proof/erasure /v1/subjects/erased /v1/admin/indexes
 		/v1/admin/subjects/describe /v1/admin/subjects/erase /v1/admin/subjects/hold /v1/admin/subjects/release
-		/v1/admin/subjects/plaintext /v1/admin/subjects/replay /v1/admin/keystore/restore /v1/admin/keystore/rotate /v1/admin/keystore/sweep
+		/v1/admin/subjects/plaintext /v1/admin/subjects/replay /v1/admin/revocations /v1/admin/keystore/restore /v1/admin/keystore/rotate /v1/admin/keystore/sweep
 		/v1/admin/keystore/loss /v1/admin/stores/take /v1/admin/checklist /v1/admin/seal /v1/admin/compact /v1/admin/tier
 		/v1/admin/scrub /v1/admin/keys /v1/admin/keys/{name}/rotate /v1/admin/tenants /v1/admin/tenants/{name}/close
 		/v1/admin/tenants/{name}/hold /v1/admin/tenants/{name}/release /v1/admin/tenants/{name}/retention /v1/admin/expiry

@@ -298,6 +298,8 @@ func (h keysHandler) routes() []routeSpec {
 			needs: anyOf(access.Provision), audit: AuditKey, writes: true},
 		{pattern: "POST /v1/admin/keys/:name/rotate", class: classAdmin, handler: on(keysHandler.rotateKey),
 			needs: anyOf(access.Provision), audit: AuditKey, writes: true},
+		{pattern: "POST /v1/admin/revocations", class: classAdmin, handler: on(keysHandler.replayRevocations),
+			needs: anyOf(access.Administer), audit: AuditKey, writes: true},
 		{pattern: "POST /v1/admin/signing/rotate", class: classAdmin, handler: on(keysHandler.rotateSigningKey),
 			needs: anyOf(access.Administer), audit: AuditAdmin, writes: true},
 	}

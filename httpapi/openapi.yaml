@@ -1397,7 +1397,8 @@ paths:
       summary: List the subjects that were erased or held, or have expired values
       description: >-
         Lists the erased, expired and held subjects, or with `held=1` only the holds. An item with `marker` is no person, but a
-        replay needs it. See docs/reference/expiry.md.
+        replay needs it. In a protected ledger, the revocations follow the last subject, so a page can have no subject. Save all
+        pages. See docs/reference/key-store.md.
       parameters:
         - {name: held, in: query, schema: {$ref: '#/components/schemas/Flag'}, description: List only the legal holds.}
         - $ref: '#/components/parameters/limit'
@@ -1523,6 +1524,46 @@ paths:
           description: The new status.
           content:
             application/json: {schema: {$ref: '#/components/schemas/SubjectStatus'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/admin/revocations:
+    post:
+      operationId: replayRevocations
+      summary: Repeat revocations, rotations and closings that a restore has lost
+      description: >-
+        Removes the access that the `revocations` of /v1/admin/subjects have ended, and erases nothing. It is safe to repeat.
+        Unless an outcome is `own_key` or `last_admin`, make the mark `access` at /v1/admin/checklist after the last one.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [ledger_id, revocations]
+              properties:
+                ledger_id: {type: string}
+                revocations: {type: array, minItems: 1, maxItems: 64, items: {$ref: '#/components/schemas/Revocation'}}
+      responses:
+        '200':
+          description: One result for each revocation.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [results]
+                properties:
+                  results:
+                    type: array
+                    items:
+                      type: object
+                      required: [name, outcome]
+                      properties:
+                        name: {type: string, description: The access key or the tenant.}
+                        outcome:
+                          type: string
+                          enum: [unchanged, revoked, needs_secret, closed, other_tenant, own_key, last_admin]
+                          description: >-
+                            With `needs_secret`, the access key has only replaced secrets. With `other_tenant`, the name or a prefix
+                            was given out after the closing. With `own_key` and `last_admin`, the credential is still valid.
         default: {$ref: '#/components/responses/Problem'}
   /v1/admin/keystore/backup:
     get:
@@ -3056,7 +3097,34 @@ components:
               tenant: {type: string}
               months: {type: integer, minimum: 0, description: 0 for no retention.}
               next_months: {type: integer, minimum: 1}
+        revocations:
+          type: array
+          description: Follow the last subject of a protected ledger, but neither for a tenant nor with `held`.
+          items: {$ref: '#/components/schemas/Revocation'}
+        access_keys: {type: array, items: {type: string}, description: The names of the valid access keys. They come with `revocations`.}
+        partial: {type: boolean, description: The list is a tenant's or has only holds.}
+        awaits_replay:
+          type: object
+          description: On the first page, if the ledger has gone back in time, so that this list may lack decisions.
+          required: [marks, size]
+          properties:
+            marks: {type: array, items: {type: string}, description: The marks of /v1/admin/checklist that a complete replay makes.}
+            size: {type: integer, description: The number of entries from before the restore or recovery.}
+        cursor: {type: string, description: That of the request. A replay uses it to notice a missing page.}
         next: {type: string}
+    Revocation:
+      type: object
+      description: A revoked or rotated secret, a revoked certificate, or a closed tenant.
+      required: [seq, time]
+      properties:
+        access_key: {type: string}
+        secret_sha256: {type: string}
+        certificate: {type: boolean}
+        expires: {type: string, format: date-time, description: When a rotated secret ends.}
+        tenant: {type: string}
+        prefixes: {type: array, items: {type: string}}
+        seq: {type: integer}
+        time: {type: string, format: date-time}
     ErasureReceipt:
       type: object
       required: [format, subject_id, status, proof, verifier_key]

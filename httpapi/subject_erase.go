@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"strings"
 
@@ -81,9 +80,8 @@ func rejectsPendingReceipt(userAgent string) bool {
 // replaySubject serves POST /v1/admin/subjects/replay.
 func (h subjectHandler) replaySubject(c *call) error {
 	return h.serveAction(c, true, func(ctx context.Context, s *privacy.Service, r *privacy.Target) (any, error) {
-		if own := h.backend.Status.Status().LedgerID; r.LedgerID != "" && r.LedgerID != own {
-			return nil, badRequest(fmt.Sprintf("nothing was changed: the list is that of the ledger %.100q, but this is the ledger %s; "+
-				"replay this ledger's list, or check the endpoint", r.LedgerID, own))
+		if err := checkListLedger(c, r.LedgerID); err != nil {
+			return nil, err
 		}
 		result, err := s.Replay(ctx, r.ID, r.Status)
 		return erasureJSON{Erasure: result}, explainUnused(err)

@@ -3,8 +3,10 @@ package httpapi
 import (
 	"cmp"
 	"net/http"
+	"slices"
 	"strconv"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/checklist"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
@@ -25,14 +27,30 @@ const (
 	searchedSubjectBytes = 192
 )
 
+// A statusPage is a page of the list that a replay repeats. The revocations follow the last subject.
 type statusPage struct {
-	LedgerID string         `json:"ledger_id,omitempty"` // lets a replay recognize the list of another ledger
-	Subjects []listedStatus `json:"subjects"`
-	Next     string         `json:"next,omitempty"`
+	LedgerID string `json:"ledger_id,omitempty"` // lets a replay recognize the list of another ledger
+	// Cursor repeats that of the request, so that a replay notices a missing page.
+	Cursor string `json:"cursor"`
+	Next   string `json:"next,omitempty"`
+	// IsPartial indicates that the list leaves out erasures, so that its replay must end no restriction.
+	IsPartial bool `json:"partial,omitempty"`
 
-	Retentions []privacy.SavedRetention `json:"retentions,omitempty"` // on the first page
+	Subjects    []listedStatus      `json:"subjects"`
+	Revocations []access.Revocation `json:"revocations,omitzero"` // not nil on the last page of a protected ledger
+	AccessKeys  []string            `json:"access_keys,omitempty"`
+
+	// Only the first page of a whole list has these.
+	Retentions []privacy.SavedRetention `json:"retentions,omitempty"`
+	Awaited    *awaitedReplay           `json:"awaits_replay,omitempty"`
 
 	onlyHeld bool
+}
+
+// An awaitedReplay describes a ledger that has gone back in time, and whose own list may lack decisions.
+type awaitedReplay struct {
+	Marks []string `json:"marks"` // of the checklist, which a complete replay makes
+	Size  uint64   `json:"size"`  // the entries from before the restore or recovery
 }
 
 type listedStatus struct {
@@ -55,7 +73,7 @@ func markerName(id erasure.SubjectID) string {
 }
 
 // listSubjects serves GET /v1/admin/subjects: the subjects that have a status, in the order of their
-// ids. The cursor is the last id. It needs no key store.
+// ids, and then the revocations. Among the subjects, the cursor is the last id. It needs no key store.
 func (h subjectHandler) listSubjects(c *call) error {
 	q, err := c.req.parseQuery()
 	if err != nil {
@@ -70,17 +88,9 @@ func (h subjectHandler) listSubjects(c *call) error {
 		return err
 	}
 	limit = min(cmp.Or(limit, defaultLimit), maxLimit)
-	span := access.Span{Start: erasure.StatusKey(erasure.SubjectID{}), End: access.After(system.StatusPrefix)}
 	cursor, _, err := q.get("cursor")
 	if err != nil {
 		return err
-	}
-	if cursor != "" {
-		last, err := erasure.ParseSubjectID(cursor)
-		if err != nil {
-			return badRequest("the cursor belongs to a different query")
-		}
-		span.Start = append(erasure.StatusKey(last), 0)
 	}
 	if err := c.read.awaitConsistency(&q); err != nil {
 		return err
@@ -88,30 +98,91 @@ func (h subjectHandler) listSubjects(c *call) error {
 	if err := c.admitScan(); err != nil {
 		return err
 	}
-	if err := c.usage.reserveMemory(limit * listedStatusBytes); err != nil {
+	if err := c.read.checkAvailable(); err != nil {
 		return err
 	}
-	page := statusPage{LedgerID: h.backend.Status.Status().LedgerID, Subjects: []listedStatus{}, onlyHeld: onlyHeld}
-	if err = c.read.checkAvailable(); err == nil && h.backend.Reads.Erasure().HasStatuses() {
-		statuses := feed.Scan(h.backend.Reads, ledger.ScanOptions{AsOf: h.backend.Reads.NextSeq() - 1, Yield: c.turn.yield}, []access.Span{span})
-		if c.auth.tenant() != "" {
-			err = page.fillForTenant(c, statuses, limit)
-		} else {
-			err = page.fill(statuses, limit)
-		}
-	}
-	if err != nil {
+
+	page := statusPage{LedgerID: h.backend.Status.Status().LedgerID, Cursor: cursor, Subjects: []listedStatus{},
+		IsPartial: onlyHeld || c.auth.tenant() != "", onlyHeld: onlyHeld}
+	// Only the roles that can take a backup, which has the hashes of all secrets, get the revocations.
+	hasRevocations := !page.IsPartial && c.auth.keys.Protected()
+	revocationCursor := ""
+	if hasRevocations && privacy.IsRevocationCursor(cursor) {
+		revocationCursor = cursor
+	} else if err := page.addSubjects(c, limit); err != nil {
 		return err
 	}
-	if cursor == "" && !onlyHeld {
-		page.Retentions, err = newPrivacyService(c).ListRetentions()
-		if err != nil {
+	if hasRevocations && page.Next == "" {
+		if err := page.addRevocations(c, revocationCursor); err != nil {
 			return err
 		}
 	}
+	if cursor == "" && !page.IsPartial {
+		if err := page.addHeader(c); err != nil {
+			return err
+		}
+	}
+
 	c.turn.end()
 	h.nameHeldTenants(c, page.Subjects)
 	return c.resp.encodeJSON(http.StatusOK, page)
+}
+
+// addSubjects adds up to limit statuses that follow the page's cursor.
+func (p *statusPage) addSubjects(c *call, limit int) error {
+	span := access.Span{Start: erasure.StatusKey(erasure.SubjectID{}), End: access.After(system.StatusPrefix)}
+	if p.Cursor != "" {
+		last, err := erasure.ParseSubjectID(p.Cursor)
+		if err != nil {
+			return badRequest("the cursor belongs to a different query")
+		}
+		span.Start = append(erasure.StatusKey(last), 0)
+	}
+	if err := c.usage.reserveMemory(limit * listedStatusBytes); err != nil {
+		return err
+	}
+
+	reads := c.backend.Reads
+	if !reads.Erasure().HasStatuses() {
+		return nil
+	}
+	statuses := feed.Scan(reads, ledger.ScanOptions{AsOf: reads.NextSeq() - 1, Yield: c.turn.yield}, []access.Span{span})
+	if c.auth.tenant() != "" {
+		return p.fillForTenant(c, statuses, limit)
+	}
+	return p.fill(statuses, limit)
+}
+
+func (p *statusPage) addRevocations(c *call, cursor string) error {
+	part, err := newPrivacyService(c).ListRevocations(cursor, c.auth.clusterTime())
+	if err != nil {
+		return err
+	}
+	p.Revocations, p.AccessKeys, p.Next = part.Revocations, part.AccessKeys, part.Next
+	return c.usage.reserveMemory((len(p.Revocations) + len(p.AccessKeys)) * listedStatusBytes)
+}
+
+// addHeader adds the fields of the first page.
+func (p *statusPage) addHeader(c *call) (err error) {
+	p.Retentions, err = newPrivacyService(c).ListRetentions()
+	if err != nil {
+		return err
+	}
+
+	var marks []string
+	// An embedded ledger withholds values without a checklist.
+	if keys := c.backend.Subjects; keys != nil && keys.WithholdsValues() {
+		marks = append(marks, checklist.ErasuresDone)
+	}
+	if steps := c.backend.Status.Status().Checklist; steps != nil && slices.Contains(steps.Remaining, "access") {
+		marks = append(marks, "access")
+	}
+	if marks == nil {
+		return nil
+	}
+	size, err := findFirstSeqAfterRestore(c.backend)
+	p.Awaited = &awaitedReplay{Marks: marks, Size: size}
+	return err
 }
 
 // fill adds up to limit statuses, and closes the walk.

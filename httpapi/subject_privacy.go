@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"time"
 
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/server/privacy"
@@ -43,6 +44,14 @@ func (p privacyCaller) Principal() *access.Principal  { return p.c.auth.principa
 func (p privacyCaller) Table() *access.Table          { return p.c.auth.keys }
 func (p privacyCaller) SelectKeys() *ledger.Selection { return new(listFilter).selectKeys(p.c) }
 func (p privacyCaller) Barrier() error                { return p.c.read.awaitConsistency(&query{}) }
+
+func (p privacyCaller) IsAuthorized(table *access.Table, at time.Time) bool {
+	if now := p.c.auth.clusterTime(); at.Before(now) {
+		at = now
+	}
+	_, err := p.c.auth.authorizeAt(table, at)
+	return err == nil
+}
 
 func (p privacyCaller) ManagedTenant(table *access.Table, name string) *access.Tenant {
 	return p.c.auth.managedTenant(table, name)

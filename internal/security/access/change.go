@@ -165,23 +165,28 @@ func (t *Table) Revoke(name string) (Change, error) {
 	if !ok {
 		return Change{}, ErrNoKey
 	}
-	if h := t.parsed(name); h != nil && h.isPermanentAdmin() {
-		others := 0
-		for _, o := range t.keys.all {
-			if o.isPermanentAdmin() {
-				others++
-			}
-		}
-		if others == 1 {
-			return Change{}, ErrLastAdmin
-		}
+	if h := t.parsed(name); h != nil && t.isLastAdmin(&h.key) {
+		return Change{}, ErrLastAdmin
 	}
 	return Change{Prefix: t.prefix, Basis: t.revision, Key: entryKey(t.prefix, name)}, nil
 }
 
+// isLastAdmin reports whether k is the table's only permanent admin.
+func (t *Table) isLastAdmin(k *Key) bool {
+	if !k.isPermanentAdmin() {
+		return false
+	}
+	for name, other := range t.keys.all {
+		if name != k.Name && other.key.isPermanentAdmin() {
+			return false
+		}
+	}
+	return true
+}
+
 // isPermanentAdmin reports whether the access key can create other keys indefinitely.
-func (h *parsedKey) isPermanentAdmin() bool {
-	return h.key.Role == Admin && h.key.Expires.IsZero() && len(h.key.Secrets) > 0
+func (k *Key) isPermanentAdmin() bool {
+	return k.Role == Admin && k.Expires.IsZero() && k.HasLastingSecret()
 }
 
 // Key returns the access key with the given name, ignoring case, or nil. The caller must not modify

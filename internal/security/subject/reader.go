@@ -32,6 +32,9 @@ type Reader struct {
 	sawKeyring bool
 }
 
+// WithholdsValues reports whether no value may be decrypted now; see ErrWithheld.
+func (k *Keys) WithholdsValues() bool { return k.isWithheld() }
+
 // NewReader returns a Reader. isCurrent states that the caller has just passed a read barrier.
 func (k *Keys) NewReader(isCurrent bool) Reader {
 	return Reader{keys: k, isCurrent: isCurrent && !k.isArchive}

@@ -31,7 +31,21 @@ type ClosingPart struct {
 // CloseTenant closes a tenant, revokes its access keys, and erases its subjects from a seq on. It keeps
 // no progress: the statuses of the subjects show what an earlier request has done.
 func (s *Service) CloseTenant(name string, from uint64) (*ClosingPart, error) {
-	var t *access.Tenant
+	t, err := s.revokeTenant(name)
+	if err != nil {
+		return nil, err
+	}
+	part, err := s.eraseSubjects(t, from)
+	if err != nil {
+		return nil, err
+	}
+	part.TenantHold = s.Ledger.Erasure().Retention.IsHeld(t.Name)
+	part.Remains = s.describeRemains(t.Prefixes)
+	return part, nil
+}
+
+// revokeTenant marks a tenant as closed, and revokes its access keys.
+func (s *Service) revokeTenant(name string) (t *access.Tenant, _ error) {
 	for t == nil || !t.IsClosed || len(t.Keys) > 0 {
 		err := s.Caller.ChangeKeys(func(table *access.Table) (access.Change, error) {
 			t = s.Caller.ManagedTenant(table, name)
@@ -47,13 +61,7 @@ func (s *Service) CloseTenant(name string, from uint64) (*ClosingPart, error) {
 			return nil, err
 		}
 	}
-	part, err := s.eraseSubjects(t, from)
-	if err != nil {
-		return nil, err
-	}
-	part.TenantHold = s.Ledger.Erasure().Retention.IsHeld(t.Name)
-	part.Remains = s.describeRemains(t.Prefixes)
-	return part, nil
+	return t, nil
 }
 
 // eraseSubjects erases the tenant's subjects that have a readable value at or after a seq. It stops after a

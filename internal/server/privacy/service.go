@@ -2,6 +2,7 @@ package privacy
 
 import (
 	"context"
+	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/threshold"
 	"github.com/scribe-ledger/scribe/internal/security/access"
@@ -19,6 +20,7 @@ type Ledger interface {
 	Erasure() *erasure.State
 	SubjectStatus(erasure.SubjectID) (erasure.Status, error)
 	Indexes() *index.Table
+	SeqAtTime(micros int64) (uint64, error)
 }
 
 // AccessKeys reads the ledger's access keys.
@@ -41,6 +43,8 @@ type Caller interface {
 	Principal() *access.Principal
 	// Table returns the key table as of the request's admission.
 	Table() *access.Table
+	// IsAuthorized reports whether a key table admits this request at a time, or now if that time has passed.
+	IsAuthorized(table *access.Table, at time.Time) bool
 	// SelectKeys returns the keys that the caller may read, or nil for all.
 	SelectKeys() *ledger.Selection
 	// ManagedTenant returns a tenant if the caller may manage it, and otherwise nil.

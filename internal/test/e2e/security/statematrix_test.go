@@ -53,7 +53,7 @@ var stateRoutes = []struct {
 	{needsCurrentKeys, "admin", `POST /v1/admin/signing/rotate, GET /v1/admin/reconcile, POST /v1/admin/reconcile,
 		POST /v1/admin/indexes, DELETE /v1/admin/indexes/{name}, PUT /v1/accounts, DELETE /v1/accounts,
 		POST /v1/admin/subjects/describe, POST /v1/admin/subjects/erase, POST /v1/admin/subjects/plaintext, POST /v1/admin/subjects/hold,
-		POST /v1/admin/subjects/release, POST /v1/admin/subjects/replay, POST /v1/admin/keystore/restore,
+		POST /v1/admin/subjects/release, POST /v1/admin/subjects/replay, POST /v1/admin/revocations, POST /v1/admin/keystore/restore,
 		POST /v1/admin/keystore/rotate, POST /v1/admin/keystore/sweep, POST /v1/admin/keystore/loss, POST /v1/admin/stores/take,
 		GET /v1/admin/stores, POST /v1/admin/checklist, POST /v1/admin/expiry/resume,
 		POST /v1/admin/tenants/{name}/hold, POST /v1/admin/tenants/{name}/release, POST /v1/admin/tenants/{name}/retention`},

@@ -399,6 +399,13 @@ func (c *contract) walkAccess() {
 	c.send(200, "GET /health")
 	c.send(409, "DELETE /v1/admin/keys/alice", admin...)
 	c.send(200, "DELETE /v1/admin/keys/bob", admin...)
+
+	var saved struct {
+		LedgerID    string          `json:"ledger_id"`
+		Revocations json.RawMessage `json:"revocations"`
+	}
+	testkit.NoError(c.t, json.Unmarshal(c.send(200, "GET /v1/admin/subjects", admin...).Body, &saved))
+	c.send(200, `POST /v1/admin/revocations {"ledger_id":"`+saved.LedgerID+`","revocations":`+string(saved.Revocations)+`}`, admin...)
 }
 
 // TestIgnoredWarning checks that scribe warns when the server ignored one of its parameters.
