@@ -56,13 +56,10 @@ type SavedRetention struct {
 	NextMonths int    `json:"next_months,omitempty"` // of a pending shortening
 }
 
-// Retentions returns the retentions of all tenants, to be kept with the list of [Client.Subjects]. It
+// Retentions returns the retentions of all tenants, which [Client.WriteErasureList] saves too. It
 // requires the role admin or backup.
 func (c *Client) Retentions(ctx context.Context) ([]SavedRetention, error) {
-	var page struct {
-		Retentions []SavedRetention `json:"retentions"`
-	}
-	err := c.doJSON(ctx, &call{method: http.MethodGet, target: subjectsPath + "?limit=1"}, &page)
+	page, err := c.fetchFirstSubjectPage(ctx)
 	return page.Retentions, err
 }
 

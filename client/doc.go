@@ -94,10 +94,10 @@
 //   - Maintain storage: [Client.Seal], [Client.Compact], [Client.Scrub], [Client.Tier],
 //     [Client.TierStatus].
 //   - Back up: [Client.Snapshot], [Client.SnapshotFor], [Client.ConfirmBackup],
-//     [Client.BackUpKeyStore].
+//     [Client.BackUpKeyStore], [Client.WriteErasureList].
 //   - Finish a restore or a recovery: [Client.InspectStores], [Client.TakeStores],
-//     [Client.RestoreKeyStore], [Client.RecordKeyLoss], [Client.ReplaySubject],
-//     [Client.ReplayRetention], [Client.MarkChecklist].
+//     [Client.RestoreKeyStore], [Client.RecordKeyLoss], [Client.ReplayErasures],
+//     [Client.ReplaySubject], [Client.ReplayRetention], [Client.MarkChecklist].
 //   - Fail over between regions: [Client.Failover], [Client.Failback], [Client.Tail],
 //     [Client.Reconcile].
 //

@@ -258,8 +258,8 @@ func (c *Client) callSubject(ctx context.Context, action string, s Subject, chan
 // Subjects iterates over the subjects that were ever erased or held, or whose values have expired, and
 // over the markers (see SubjectStatus.Marker), in the order of their ids.
 //
-// Keep the list for [Client.ReplaySubject]. It requires the admin or backup role, or
-// [AccessKey.ManageSubjects]. A tenant gets the subjects with a value under its prefixes.
+// It requires the admin or backup role, or [AccessKey.ManageSubjects]. A tenant gets the subjects with a
+// value under its prefixes. To save the list for a restore, use [Client.WriteErasureList].
 func (c *Client) Subjects(ctx context.Context) iter.Seq2[SubjectStatus, error] {
 	return c.listSubjects(ctx, false)
 }
@@ -271,44 +271,24 @@ func (c *Client) HeldSubjects(ctx context.Context) iter.Seq2[SubjectStatus, erro
 
 func (c *Client) listSubjects(ctx context.Context, onlyHeld bool) iter.Seq2[SubjectStatus, error] {
 	return func(yield func(SubjectStatus, error) bool) {
-		for cursor := ""; ; {
-			var q query
-			q.addUint("limit", defaultPageSize)
-			q.addFlag("held", onlyHeld)
-			if cursor != "" {
-				q.add("cursor", cursor)
-			}
-			var page struct {
-				Subjects []SubjectStatus `json:"subjects"`
-				Next     string          `json:"next"`
-				LedgerID string          `json:"ledger_id"`
-			}
-			err := c.doJSON(ctx, &call{method: http.MethodGet, target: subjectsPath + q.String()}, &page)
-			if err == nil && cursor != "" && page.Next == cursor {
-				err = &ProtocolError{Path: subjectsPath, Problem: "the cursor does not advance"}
-			}
-			if err != nil {
-				yield(SubjectStatus{}, err)
-				return
-			}
+		err := c.visitSubjectPages(ctx, onlyHeld, func(page *subjectPage) bool {
 			for _, s := range page.Subjects {
-				s.LedgerID = page.LedgerID
 				if !yield(s, nil) {
-					return
+					return false
 				}
 			}
-			cursor = page.Next
-			if cursor == "" {
-				return
-			}
+			return true
+		})
+		if err != nil {
+			yield(SubjectStatus{}, err)
 		}
 	}
 }
 
 // ReplaySubject repeats the erasure and the hold that s records, in a ledger that was restored to an
 // earlier time. It never releases a hold. It is idempotent, and requires the admin role. It fails with
-// CodeBadRequest if s.LedgerID is another ledger's. After the last status, make the mark "erasures" with
-// [Client.MarkChecklist], so that the ledger serves the values that it has withheld.
+// CodeBadRequest if s.LedgerID is another ledger's. [Client.ReplayErasures] repeats a whole list, and
+// then ends the withholding of values.
 func (c *Client) ReplaySubject(ctx context.Context, s SubjectStatus) (out SubjectStatus, err error) {
 	request := map[string]any{"subject_id": s.ID, "erased_through": s.ErasedThrough, "hold": s.Hold}
 	if s.LedgerID != "" {

@@ -60,6 +60,7 @@ var responseForms = []struct {
 	{"/v1/admin/subjects", hasField("subject_id", "subjects")},
 	{tenantsPath, hasField("tenants", "prefixes", "erased")},
 	{expiryPath, hasField("tenants", "paused")},
+	{revocationsPath, hasField("results")},
 	{keysPath, hasField("keys", "role")},
 	{"/v1/admin/indexes", hasField("fields")},
 	{"/v1/admin/signing/", hasField("seq")},

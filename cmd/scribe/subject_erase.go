@@ -67,14 +67,16 @@ succeeds, and says when.
 --output FILE saves the receipt, which anyone can check with scribe verify
 --proof. With --verifier-key, the command succeeds only if that key has signed the receipt.
 
---replay FILE repeats the erasures and legal holds that scribe subject list --json
-has listed. Run it after you restore a ledger to an earlier time. It restores the
-holds first, and ends with the expiries that the ledger lacks. The ledger then
-serves the values that it has withheld since the restore. The list of another
-ledger is rejected.`,
+--replay FILE repeats what scribe subject list --output has saved: revocations,
+rotations, closings of tenants, legal holds, erasures and expiries. Run it after a
+restore or a recovery. It only removes access, and names the applications that
+need a new key. After a complete list, the ledger serves the values that it has
+withheld, and admits applications. If the list ends your own access key or the
+last admin key, the command does the rest and fails. The list of another ledger
+is rejected.`,
 		Example: `  scribe put customers/7/address '12 Main St' --subject customer-7
   scribe erase customer-7 --yes --output receipt.json
-  scribe subject list --json > erasures.ndjson
+  scribe subject list --output erasures.ndjson
   scribe erase --replay erasures.ndjson --yes`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("replay") {
@@ -89,7 +91,7 @@ ledger is rejected.`,
 	cmd.Flags().BoolVar(&ec.opts.AcceptPlaintext, "accept-plaintext", false, "succeed even if the subject's keys have versions in plaintext")
 	cmd.Flags().BoolVar(&ec.opts.ScanOlder, "scan-older", false, "also search the segments from before feature level 7, which are read in full")
 	cmd.Flags().StringVarP(&ec.output, "output", "o", "", "write the receipt to `FILE`")
-	cmd.Flags().StringVar(&ec.replay, "replay", "", "repeat the erasures and holds listed in `FILE`")
+	cmd.Flags().StringVar(&ec.replay, "replay", "", "repeat the erasures, holds and revocations listed in `FILE`")
 	ec.trust.addFlags(cmd)
 	for _, flag := range []string{"id", "tenant", "output", "verifier-key"} {
 		cmd.MarkFlagsMutuallyExclusive("replay", flag)

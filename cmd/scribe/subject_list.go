@@ -14,7 +14,6 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
-	"github.com/scribe-ledger/scribe/internal/security/erasure"
 )
 
 func newSubjectListCommand(run *runner, env *environment, out *printer) *cobra.Command {
@@ -24,11 +23,13 @@ func newSubjectListCommand(run *runner, env *environment, out *printer) *cobra.C
 		Short:   "List the subjects that were erased or held",
 		Long: `List shows the id and the status of each subject that was ever erased or under a
 legal hold, or whose older values have expired. It also shows the holds of whole
-tenants. The ledger does not store names. Keep the output of --json apart from
-your backups: scribe erase --replay repeats it in a restored ledger. For an
-admin or a backup key, that output includes the retentions of all tenants.
+tenants. The ledger does not store names.
 
---output does not replace a list that has an erasure which the ledger lacks.`,
+Save the list with --output after each erasure, hold, revocation, rotation and
+closing, apart from your backups: scribe erase --replay repeats it in a restored
+ledger. For an admin or a backup key, the JSON also has the retentions, the hashes
+of revoked and rotated secrets, and the closed tenants. --output does not replace
+a list that has an erasure or a revocation which a restored ledger lacks.`,
 		Example: subjectExample + "  scribe subject hold customer-7\n  scribe subject list",
 		Args:    cobra.NoArgs,
 	}
@@ -36,62 +37,34 @@ admin or a backup key, that output includes the retentions of all tenants.
 	onlyHeld := cmd.Flags().Bool("held", false, "list only the legal holds that are in effect, with their tenants")
 	cmd.MarkFlagsMutuallyExclusive("output", "held")
 	return run.withClient(cmd, func(ctx context.Context, c *client.Client, _ []string) error {
+		if cmd.Flags().Changed("output") {
+			return saveErasureList(ctx, env, out, c, *output)
+		}
+		if out.json && !*onlyHeld {
+			return c.WriteErasureList(ctx, out.stdout, client.ErasureListOptions{OmitEmpty: !isRegularFile(out.stdout)})
+		}
+
 		list := c.Subjects(ctx)
 		if *onlyHeld {
 			list = c.HeldSubjects(ctx)
 		}
-		if cmd.Flags().Changed("output") {
-			if err := checkListIsNewer(ctx, env, c, *output); err != nil {
-				return err
-			}
-			return out.replaceResult(*output, func(w io.Writer) error { return writeSavedList(ctx, c, w, true) })
-		}
-		if out.json && !*onlyHeld {
-			return writeSavedList(ctx, c, out.stdout, isRegularFile(out.stdout))
-		}
 		isTable := !out.json && out.isTerminal(out.stdout)
-		format := subjectListFormat{isJSON: out.json, isPartial: *onlyHeld, hasHeader: isTable, hasTenants: isTable || *onlyHeld}
+		format := subjectListFormat{isJSON: out.json, hasHeader: isTable, hasTenants: isTable || *onlyHeld}
 		return format.write(out.stdout, list)
 	})
 }
 
-// checkListIsNewer returns an error if a file has a list with an erasure that the ledger lacks, as after a
-// restore. The file may then be the only record of that erasure.
-func checkListIsNewer(ctx context.Context, env *environment, c *client.Client, name string) error {
-	if isStream(name) {
-		return nil
+// saveErasureList implements scribe subject list --output.
+func saveErasureList(ctx context.Context, env *environment, out *printer, c *client.Client, name string) error {
+	var o client.ErasureListOptions
+	if !isStream(name) {
+		o.Replaces, _ = env.loadErasureList(name) // The file can be new, or hold no list.
 	}
-	saved, err := env.loadSubjectList(name)
-	if err != nil {
-		// The file is new, or holds no list.
-		return nil
+	err := out.replaceResult(name, func(w io.Writer) error { return c.WriteErasureList(ctx, w, o) })
+	if err != nil && o.Replaces != nil {
+		return fmt.Errorf("%s was not replaced: %w", name, err)
 	}
-
-	lacking := make(map[string]erasure.Status)
-	for _, s := range saved.statuses {
-		status := erasure.Status{Erased: s.ErasedThrough}
-		if status.WasErased() {
-			lacking[s.ID] = status
-		}
-	}
-	if len(lacking) == 0 {
-		return nil
-	}
-	for s, err := range c.Subjects(ctx) {
-		if err != nil {
-			return err
-		}
-		// A replay can postpone an expiry, so the generations of one are not compared.
-		current, listed := erasure.Status{Erased: s.ErasedThrough}, lacking[s.ID]
-		if current.WasErased() && (listed.IsExpiry() || current.Erased >= listed.Erased) {
-			delete(lacking, s.ID)
-		}
-	}
-	if len(lacking) > 0 {
-		return fmt.Errorf("%s was not replaced, because it has %s that this ledger lacks; run scribe erase --replay with it, "+
-			"or choose another file if it is another ledger's, or was written with another access key", name, humanize.Count(len(lacking), "erasure", "erasures"))
-	}
-	return nil
+	return err
 }
 
 // isRegularFile reports whether w is a file on a disk, as after a shell's redirection.
@@ -106,13 +79,9 @@ func isRegularFile(w io.Writer) bool {
 
 // A subjectListFormat selects the output of scribe subject list.
 type subjectListFormat struct {
-	isJSON     bool
-	isPartial  bool // the list leaves out erasures, so its replay must not release withheld values
+	isJSON     bool // only for the holds
 	hasHeader  bool
 	hasTenants bool // not by default in a pipe, where scripts parse the last column
-
-	// retentions become a field of the first status in JSON, because scripts take each line for a status.
-	retentions []client.SavedRetention
 }
 
 // write writes one line for each status.
@@ -130,14 +99,17 @@ func (f subjectListFormat) write(to io.Writer, list iter.Seq2[client.SubjectStat
 		if err := f.writeStatus(w, s); err != nil {
 			return err
 		}
-		f.retentions = nil
 	}
 	return w.Flush()
 }
 
 func (f subjectListFormat) writeStatus(w io.Writer, s client.SubjectStatus) error {
 	if f.isJSON {
-		return json.NewEncoder(w).Encode(savedLine{s, f.retentions, f.isPartial})
+		// The list leaves out erasures, so its replay must end no restriction.
+		return json.NewEncoder(w).Encode(struct {
+			client.SubjectStatus
+			IsPartial bool `json:"partial"`
+		}{s, true})
 	}
 	erased := describeErasure(s)
 	switch {

@@ -41,9 +41,9 @@ var unverifiedMethods = map[string]string{
 		CloseTenantWithOptions CloseTenantWithProgress Compact ConfirmBackup ConfirmUpgrade CreateTenant CreateTenantIfAbsent
 		CreateTenantWithOptions Demote DropAccountRules DropIndex Expire Failback Failover ForceLeave Hold HoldTenant InspectStores Join
 		Leave LeaveAcceptingSplitBrain MarkChecklist Promote PublishAudit RebuildIndex Reconcile RecordKeyLoss Release
-		ReleaseTenant ReplayRetention ReplayRoot ReplaySubject RestoreKeyStore ResumeExpiry RevokeKey RotateKey
+		ReleaseTenant ReplayErasures ReplayRetention ReplayRoot ReplaySubject RestoreKeyStore ResumeExpiry RevokeKey RotateKey
 		RotateMasterKey RotateSigningKey Scrub Seal SetAccountRules SetRetention ShortenRetention Snapshot SnapshotFor Tail TakeStores
-		Tier TransferLeadership`,
+		Tier TransferLeadership WriteErasureList`,
 }
 
 func hasKind(op Op) bool {
