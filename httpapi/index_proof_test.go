@@ -178,7 +178,8 @@ func TestProvenQueriesEqualPlainOnes(t *testing.T) {
 		if got, provenErr := describeList(proven.Range(ctx, keys)); err != nil || provenErr != nil || !slices.Equal(got, want) {
 			t.Fatalf("%+v:\ngot  %q, %v\nwant %q, %v", keys, got, provenErr, want, err)
 		}
-		if f, err := proven.MakeEvidence(ctx, client.EvidenceOptions{Neighbors: true, Start: keys.Start}); err != nil || len(f.Records) != len(want) {
+		all := client.EvidenceOptions{Neighbors: true, Start: keys.Start, PartialPrefix: true}
+		if f, err := proven.MakeEvidence(ctx, all); err != nil || len(f.Records) != len(want) {
 			t.Fatalf("evidence from %q: %v, want %q", keys.Start, err, want)
 		}
 	})

@@ -853,6 +853,10 @@ paths:
           schema: {$ref: '#/components/schemas/Flag'}
         - $ref: '#/components/parameters/total'
         - $ref: '#/components/parameters/prefix'
+        - name: partial_prefix
+          in: query
+          description: Confirms all keys, or a prefix that would get 400 `unsafe_prefix`, such as one without a final separator.
+          schema: {$ref: '#/components/schemas/Flag'}
         - $ref: '#/components/parameters/start'
         - $ref: '#/components/parameters/end'
         - name: history
@@ -1666,6 +1670,7 @@ paths:
               properties:
                 name: {type: string}
                 prefixes: {type: array, items: {type: string}, nullable: true, description: The default is the name and a slash.}
+                partial_prefix: {type: boolean, description: 'Confirms a prefix that would get 400 `unsafe_prefix`, such as one without a final separator.'}
                 months: {type: integer, minimum: 0, maximum: 1200, description: 'The retention of the new tenant. A repetition with other months gets 409 `tenant_conflict`. 0 sets none.'}
                 if_absent: {type: boolean, description: 'Report `tenant_exists` instead of `tenant_conflict` for a tenant that is closed, or has another creator or other prefixes.'}
                 exist_ok: {type: boolean, description: 'Succeed if the same access key has created this tenant before, instead of 409 `tenant_exists`.'}
@@ -2543,7 +2548,7 @@ components:
         no_signer, history_changed, outcome_unknown, disk_full, idempotency_key_not_found, erased, key_store_unavailable, read_log_unavailable,
         subject_key_missing, subject_key_lost, erasure_not_configured, legal_hold, subject_not_found, subject_required, value_erased,
         bound_violated, integer_overflow, not_an_integer, add_to_subject, attempt_cancelled, rule_violated, book_not_found,
-        subject_ambiguous, subject_erased, tenant_exists, confirmation_required, expiry_blocked]
+        subject_ambiguous, subject_erased, tenant_exists, confirmation_required, unsafe_prefix, expiry_blocked]
     AccountRules:
       type: object
       description: The rules of a book, as specified in docs/reference/format/accounts.md.
@@ -2552,6 +2557,7 @@ components:
         records: {type: string, description: The prefix of the transfers' records.}
         accounts: {type: array, minItems: 1, maxItems: 512, items: {$ref: '#/components/schemas/AccountLine'}}
         set_by: {type: string, description: The access key that has declared this version. The node sets it.}
+        partial_prefix: {type: boolean, writeOnly: true, description: 'Confirms a prefix that would get 400 `unsafe_prefix`, such as one without a final separator.'}
     AccountLine:
       type: object
       required: [prefix]
@@ -3587,6 +3593,7 @@ components:
         allow_adds: {type: boolean}
         open_tenants: {type: boolean, description: Limits the writes of a writer without a tenant to open tenants.}
         manage_subjects: {type: boolean}
+        partial_prefix: {type: boolean, description: 'Confirms a prefix that would get 400 `unsafe_prefix`, such as one without a final separator.'}
         extend_tenant: {type: boolean, description: 'If false, an access key whose tenant would permanently gain a prefix gets 409 `confirmation_required`. The default is true.'}
         reserved_prefix: {type: string}
         secret_sha256: {$ref: '#/components/schemas/Hash'}
@@ -3754,6 +3761,15 @@ components:
         stores: {type: array, items: {$ref: '#/components/schemas/StoreOwner'}}
         checklist: {$ref: '#/components/schemas/Checklist'}
         expiry: {$ref: '#/components/schemas/ExpiryStatus'}
+        split_books:
+          type: array
+          description: The books of which a tenant owns only a part.
+          items:
+            type: object
+            required: [records, tenant]
+            properties:
+              records: {type: string}
+              tenant: {type: string}
         absent:
           type: array
           description: The members that recent failovers excluded and that have not returned.

@@ -145,9 +145,10 @@ func (c *contract) walkProofs() {
 	c.send(400, "GET /verify/v?as_of_seq=1")
 	c.send(400, "GET /v1/proof/latest/v?as_of_seq=1")
 	c.send(200, "GET /v1/proof/range?as_of_seq=1")
-	c.send(200, "GET /v1/proof/evidence?neighbors=1&values=1&as_of_time="+walkLater)
+	c.send(200, "GET /v1/proof/evidence?neighbors=1&partial_prefix=1&values=1&as_of_time="+walkLater)
 	c.send(200, "GET /v1/proof/evidence?neighbors=1&prefix=%FF&start=%FF&end=%FF%FF&history=1&from_time=2020-01-01T00:00:00Z&to_time="+walkLater)
-	c.send(422, "GET /v1/proof/evidence?neighbors=1&from_time="+walkLater)
+	c.sendFor(400, "GET /v1/proof/evidence?neighbors=1&prefix=a", "unsafe_prefix")
+	c.send(422, "GET /v1/proof/evidence?neighbors=1&partial_prefix=1&from_time="+walkLater)
 	c.send(200, "GET /v1/proof/consistency?from=1&to=3&"+walkFresh)
 	c.send(200, "GET /v1/proof/consistency?from=0")
 	c.send(400, "GET /v1/proof/consistency?from=3&to=1")
@@ -224,7 +225,7 @@ func (c *contract) walkQueries() {
 		next := map[string][]byte{"start": first.Page.End, "end": first.Page.Start}[bound]
 		c.send(200, "GET "+target+"&"+bound+"="+url.PathEscape(string(next)))
 	}
-	for _, target := range []string{"/v1/proof/evidence?prefix=a", "/v1/proof/index/users?eq=42"} {
+	for _, target := range []string{"/v1/proof/evidence?prefix=a&partial_prefix=1", "/v1/proof/index/users?eq=42"} {
 		c.send(200, "GET "+target+"&extract=1&total=user.id", "Accept", "application/vnd.scribe.evidence+json")
 	}
 	c.send(400, "GET /v1/proof/index/users?as_of_time="+walkLater)
@@ -369,7 +370,7 @@ func (c *contract) walkAccess() {
 		return []string{"Authorization", "Bearer " + made.Key}
 	}
 	admin := bearer(c.send(201, `POST /v1/admin/keys {"name":"alice","role":"admin"}`))
-	c.send(201, `POST /v1/admin/keys {"name":"bob","role":"writer","prefixes":["b"],"expires":"`+walkLater+`"}`, admin...)
+	c.send(201, `POST /v1/admin/keys {"name":"bob","role":"writer","prefixes":["b"],"partial_prefix":true,"expires":"`+walkLater+`"}`, admin...)
 	writer := bearer(c.send(200, `POST /v1/admin/keys/bob/rotate {"overlap":"1h"}`, admin...))
 	c.send(200, "GET /v1/admin/keys?"+walkFresh, admin...)
 	c.send(200, "GET /v1/proof/access?"+walkFresh, writer...)
