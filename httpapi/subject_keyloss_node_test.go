@@ -57,7 +57,7 @@ func wantListsFlag(t *testing.T, c *client.Client, code client.Code) {
 		!strings.HasSuffix(e.Detail, "request evidence without values") {
 		t.Errorf("evidence: %v", err)
 	}
-	for _, o := range []client.EvidenceOptions{{Prefix: "u/", NoValues: true}, {Prefix: "u/2"}} {
+	for _, o := range []client.EvidenceOptions{{Prefix: "u/", NoValues: true}, {Prefix: "u/2", PartialPrefix: true}} {
 		if f, err := c.MakeEvidence(ctx, o); err != nil || f.Records[0].Erased {
 			t.Errorf("evidence with %+v: %+v, %v", o, f, err)
 		}
