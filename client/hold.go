@@ -89,8 +89,11 @@ func (c *Client) Void(ctx context.Context, key string) (TransferResult, error) {
 // ExpireHold is like [Client.Void], and marks the record as an expiry. It fails with ErrHoldNotDue unless
 // both this machine's clock and a node's have passed the deadline of an open hold, and with
 // ErrHoldNotFound if there is no reservation. scribe holds expire calls it for every overdue hold.
+//
+// After a restore, a recovery or a failover, the node rejects it with CodeRuleViolated and the rule
+// "expiry_paused", until [Client.MarkChecklist] has made the mark "holds".
 func (c *Client) ExpireHold(ctx context.Context, key string) (TransferResult, error) {
-	closing, err := newVoid(key, json.RawMessage(`{"expired":true}`))
+	closing, err := newVoid(key, json.RawMessage(transfer.ExpiryData))
 	if err != nil {
 		return invalidTransfer("expiry", err)
 	}

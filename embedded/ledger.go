@@ -64,6 +64,7 @@ func startLedger(fsys vfs.FS, c config.Config, self raft.Member, keys *wiring.Ke
 	}
 	api := wiring.APIOptions(c)
 	backend := wiring.NewBackend(l.node)
+	backend.Applications = nil // The program has the directory, so a revocation could not keep it out.
 	backend.Member.Cluster = soleMember{l.node}
 	api.Backend, api.Logger = httpapi.Always(backend), logger
 	l.server = httpserver.ServePipes(httpapi.New(api).Server())

@@ -70,7 +70,27 @@ func (az *authorization) authorizeRequest() error {
 	}
 	az.keys = keys
 	az.principal, err = az.authorize(keys)
-	return err
+	if err != nil {
+		return err
+	}
+	return az.admitApplication()
+}
+
+// admitApplication returns an error if the caller is an application that must wait after a restore.
+func (az *authorization) admitApplication() error {
+	gate := az.backend.Applications
+	isApplication := az.principal != nil && az.principal.IsApplication()
+	if !isApplication || gate == nil || !gate.MayBlockApplications() {
+		return nil
+	}
+
+	wait, cancel := az.req.waitContext()
+	defer cancel()
+	if err := gate.AdmitApplications(wait); err != nil {
+		return err
+	}
+	// The gate has caught up, and may have applied the revocation of this very key.
+	return az.reauthorize()
 }
 
 // authorizeWithLastKeys authorizes a request on a node whose current access keys are unknown. The

@@ -34,6 +34,8 @@ type Backend struct {
 	Subjects *subject.Keys
 
 	Member *Member
+	// Applications is nil unless applications wait for the operator after a restore.
+	Applications ApplicationGate
 	// ReservedPrefix returns the ledger's reserved prefix. It is set if Keys can ignore the ledger's
 	// access keys, as a command that reads a bucket does.
 	ReservedPrefix func() string

@@ -142,6 +142,14 @@ type Maintainer interface {
 	ExpirySchedule() retention.Schedule
 }
 
+// An ApplicationGate keeps applications out of a restored ledger, which may lack revocations.
+type ApplicationGate interface {
+	// MayBlockApplications reports whether to call AdmitApplications. It never blocks.
+	MayBlockApplications() bool
+	// AdmitApplications returns a *nodeapi.Unavailable unless applications may use the ledger.
+	AdmitApplications(ctx context.Context) error
+}
+
 // Recovery makes backups, and takes the steps of a failover and those after a restore.
 type Recovery interface {
 	// OpenSnapshot returns a snapshot of everything that this node has applied. It can return

@@ -39,8 +39,9 @@ FILE remembers the open holds, so that the next run reads only new records. If t
 file is missing, or the ledger was restored, all records are read again. It is
 safe to kill the command, and to run several with a file each.
 
-After a failover or a restore, stop the command until the lost captures have been
-reconciled or repeated. It would otherwise void their holds.`,
+After a restore, a recovery or a failover, the node lets no hold expire, and the
+command fails. Once the lost captures were reconciled or delivered again, run
+scribe disaster done holds.`,
 		Example: `  scribe holds expire --state holds.state
   scribe holds expire transfers/ --state holds.state --follow 1m`,
 		Args: cobra.MaximumNArgs(1),

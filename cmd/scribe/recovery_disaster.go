@@ -13,8 +13,11 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/checklist"
 )
 
-// withheldAdvice follows the label "withheld".
-const withheldAdvice = "values with a subject, until scribe erase --replay FILE or scribe disaster done erasures"
+// These follow the labels "withheld" and "blocked".
+const (
+	withheldAdvice = "values with a subject, until scribe erase --replay FILE or scribe disaster done erasures"
+	blockedAdvice  = "applications, until scribe erase --replay FILE or scribe disaster done access"
+)
 
 // disasterCmd implements scribe disaster.
 type disasterCmd struct {
@@ -28,10 +31,10 @@ func newDisasterCommand(run *runner, prompt *prompter, out *printer) *cobra.Comm
 	dc := &disasterCmd{prompt: prompt, out: out}
 	cmd := &cobra.Command{
 		Use:   "disaster",
-		Short: "Show or acknowledge the steps that remain after a restore or a recovery",
-		Long: `Disaster names the steps that remain after the latest restore or recovery.
-scribe doctor explains each of them, and docs/operations/disaster.md has the
-whole procedure.`,
+		Short: "Show or acknowledge the steps that remain after a restore, a recovery or a failover",
+		Long: `Disaster names the steps that remain after the latest restore, recovery or
+failover. scribe doctor explains each of them, and docs/operations/disaster.md
+has the whole procedure.`,
 		Example: `  scribe disaster
   scribe disaster --json`,
 		Args: cobra.NoArgs,
@@ -60,9 +63,13 @@ command itself takes nothing over. It needs the admin role.`,
 		Long: `Done removes a step from the findings of scribe doctor, which says when that is
 right. It needs the admin role.
 
-After the restore of a backup with its subject keys, the ledger withholds the
-values that have a subject. The step erasures ends that. Acknowledge it only if
-no erasure has followed the backup; otherwise run scribe erase --replay.
+Three steps end a restriction, so acknowledge them only when they are true:
+
+  erasures  No erasure is missing. Withheld values are served again.
+  access    No revocation, rotation or closing is missing. Applications are served.
+  holds     The lost captures were reconciled or delivered again. Holds expire.
+
+scribe erase --replay repeats what the first two lack, and ends them.
 
 STEP is one of ` + strings.Join(checklist.StepMarks(), ", ") + `.`,
 		Example:   `  scribe disaster done verifier-key`,
@@ -79,7 +86,7 @@ func (dc *disasterCmd) show(ctx context.Context, c *client.Client, _ []string) e
 		return err
 	}
 	if s.Checklist == nil {
-		return dc.out.printResult(struct{}{}, "this node knows of no restore or recovery")
+		return dc.out.printResult(struct{}{}, "this node knows of no restore, recovery or failover")
 	}
 	return dc.print(*s.Checklist)
 }
@@ -125,6 +132,9 @@ func (dc *disasterCmd) print(list client.Checklist) error {
 	text := fmt.Sprintf("cause     %s\noriginal  %s\nremaining %s", oneLine(list.Cause), original, oneLine(remaining))
 	if list.ValuesWithheld {
 		text += "\nwithheld  " + withheldAdvice
+	}
+	if list.ApplicationsBlocked {
+		text += "\nblocked   " + blockedAdvice
 	}
 	return dc.out.printResult(list, "%s", text)
 }

@@ -162,6 +162,9 @@ func (rc *restoreCmd) restoreBackup(ctx context.Context, store objstore.Store, o
 	if from.WithholdsValues {
 		p.Printf("withheld  %s\n", withheldAdvice)
 	}
+	if len(from.State.Access) > 0 {
+		p.Printf("blocked   %s\n", blockedAdvice)
+	}
 	p.Printf("restored  start it with: scribe-node --data-dir %s --node-id %d\n", humanize.Key(opts.Dir), opts.NodeID)
 	return cmp.Or(p.Err, lost)
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
 	"github.com/scribe-ledger/scribe/internal/storage/keybackup"
-	"github.com/scribe-ledger/scribe/internal/storage/ownership"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/manifest"
 	"github.com/scribe-ledger/scribe/segfile"
@@ -54,7 +53,8 @@ type Restored struct {
 	// Backup is the URL of the source if that is a backup, and empty for an archive.
 	Backup string
 	Keys   keybackup.Staged
-	// WithholdsValues indicates that the node decrypts no value until the later erasures are repeated.
+	// WithholdsValues indicates that the staged keys may predate an erasure, so that the node decrypts no
+	// value until the replay. The node can also decide that for the key store that it finds.
 	WithholdsValues bool
 	Survivors
 }
@@ -140,9 +140,7 @@ func (o *RestoreOptions) stageFiles(ctx context.Context, store objstore.Store, r
 	if r.Keys, err = keybackup.Stage(ctx, store, r.Published, o.Keys, o.FS, o.Dir); err != nil {
 		return err
 	}
-	if r.WithholdsValues, err = mayUndoErasures(ctx, store, r); err != nil {
-		return err
-	}
+	r.WithholdsValues = r.Keys.IsFromBackup || (r.Keys.Keys > 0 && !r.hasCurrentKeys)
 	if err := o.stageWithholding(r); err != nil {
 		return err
 	}
@@ -168,25 +166,7 @@ func (o *RestoreOptions) stageFiles(ctx context.Context, store objstore.Store, r
 	return nil
 }
 
-// mayUndoErasures reports whether the restored ledger may get keys that were erased after a backup. They
-// come from that backup, or from the key store of a ledger that was restored from it.
-func mayUndoErasures(ctx context.Context, source objstore.Store, r *Restored) (bool, error) {
-	if r.Keys.MayUndoErasures || r.hasBackupKeys {
-		return true, nil
-	}
-	if r.Backup != "" {
-		return false, nil // Only the record of a running owner has the state.
-	}
-
-	// The restore may not know or reach the key store that the node will use.
-	owner, err := ownership.Read(ctx, source)
-	if ownership.IsStoreFailure(err) {
-		return false, err
-	}
-	return owner.WithholdsValues, nil
-}
-
-// stageWithholding makes the node withhold the values that have a subject, if r requires that.
+// stageWithholding tells the node if the staged keys may predate an erasure.
 func (o *RestoreOptions) stageWithholding(r *Restored) error {
 	if !r.WithholdsValues {
 		return keybackup.RemoveWithheld(o.FS, o.Dir) // of an interrupted restore

@@ -27,8 +27,8 @@ type Survivors struct {
 
 	keyStore *subject.Copy                // nil unless HasKeyStore
 	erased   map[erasure.SubjectID]uint32 // the newest generation that either store has erased
-	// hasBackupKeys indicates that the key store's owner was itself restored, and still withheld values.
-	hasBackupKeys bool
+	// hasCurrentKeys indicates that the ledger's erasures have reached the key store.
+	hasCurrentKeys bool
 }
 
 // A SurvivorError indicates that one of the ledger's own stores could not be examined.
@@ -110,7 +110,7 @@ func (s *Survivors) examineKeyStore(ctx context.Context, store objstore.Store, l
 	case err != nil && !errors.Is(err, ownership.ErrNoRecord): // a store of level 5 has none
 		return err
 	}
-	s.hasBackupKeys = owner.WithholdsValues
+	s.hasCurrentKeys = err == nil && !owner.WithholdsValues
 
 	keys, err := subject.OpenCopy(ctx, store)
 	if err != nil {

@@ -15,20 +15,18 @@ import (
 // totalLossPage has the procedure for the loss of all disks.
 const totalLossPage = "docs/operations/disaster.md#all-disks-are-lost"
 
-// checkSteps reports the steps that remain after a restore or a recovery. They are notices until the
-// operator has declared the original lost: a rehearsal never finishes them, and scripts that rehearse
-// or restore rely on the exit status 0.
+// checkSteps reports the steps that remain after a restore, a recovery or a failover.
 func (d *diagnosis) checkSteps() {
 	n := d.checklistNode()
 	if n == nil || d.leader == 0 {
 		return // no step can be taken without a leader
 	}
 	list := n.Status.Checklist
-	urgency := Notice
-	if list.OriginalLost {
-		urgency = Warning
+	evidence := fmt.Sprintf("%s: the cluster was started after a %s", n.name(), list.Cause)
+	if list.Cause != checklist.Failover {
+		evidence += " at " + list.Time.Format(time.RFC3339)
 	}
-	evidence := fmt.Sprintf("%s: the cluster was started after a %s at %s", n.name(), list.Cause, list.Time.Format(time.RFC3339))
+
 	hasOwnerFinding := d.hasFinding(Notice, runbook.OtherOwner)
 	steps := checklist.Steps()
 	for _, name := range list.Remaining {
@@ -37,23 +35,44 @@ func (d *diagnosis) checkSteps() {
 		case d.isSeenDone(list, name):
 			// The other members learn of a backup or a takeover only after some seconds.
 		case at < 0:
-			d.addFinding(urgency, runbook.StepsRemain, fmt.Sprintf("the step %.40q remains, which this version of scribe does not know", name),
+			d.addFinding(stepUrgency(checklist.Step{}, list), runbook.StepsRemain,
+				fmt.Sprintf("the step %.40q remains, which this version of scribe does not know", name),
 				evidence, Step{"Run again with the nodes' version of scribe", "scribe doctor" + d.bestEndpoint()})
 		case steps[at].IsStore && hasOwnerFinding:
 			// That finding also knows whether a takeover would lose entries.
-		case name == checklist.ErasuresStep && list.ValuesWithheld:
-			d.addFinding(urgency, runbook.StepsRemain, steps[at].Problem+", so the values that have a subject are withheld",
-				evidence, d.adviceForStep(steps[at], list)...)
 		default:
-			d.addFinding(urgency, runbook.StepsRemain, steps[at].Problem, evidence, d.adviceForStep(steps[at], list)...)
+			step := steps[at]
+			d.addFinding(stepUrgency(step, list), runbook.StepsRemain, describeStep(step, list), evidence, d.adviceForStep(step, list)...)
 		}
 	}
+}
+
+// stepUrgency returns a notice until the operator has declared the original lost: a rehearsal never
+// finishes its steps, and scripts that rehearse or restore rely on the exit status 0. So do those that fail over.
+func stepUrgency(step checklist.Step, list *client.Checklist) Urgency {
+	isOfFailover := list.Cause == checklist.Failover && step.FollowsFailover
+	if !list.OriginalLost || isOfFailover {
+		return Notice
+	}
+	return Warning
+}
+
+// describeStep returns the step's problem, with the restriction that waits for the step.
+func describeStep(step checklist.Step, list *client.Checklist) string {
+	switch {
+	case step.Name == checklist.ErasuresStep && list.ValuesWithheld:
+		return step.Problem + ", so the values that have a subject are withheld"
+	case step.Name == checklist.AccessStep && list.ApplicationsBlocked:
+		return step.Problem + ", so applications get 503"
+	}
+	return step.Problem
 }
 
 // isSeenDone reports whether any node knows that a step of list is done.
 func (d *diagnosis) isSeenDone(list *client.Checklist, step string) bool {
 	return slices.ContainsFunc(d.nodes, func(n *Node) bool {
-		hasSameList := n.Status != nil && n.Status.Checklist != nil && n.Status.Checklist.Time.Equal(list.Time)
+		hasSameList := n.Status != nil && n.Status.Checklist != nil && n.Status.Checklist.Time.Equal(list.Time) &&
+			n.Status.Checklist.Cause == list.Cause
 		return hasSameList && !slices.Contains(n.Status.Checklist.Remaining, step)
 	})
 }
@@ -94,7 +113,7 @@ func (d *diagnosis) declareLostSteps() []Step {
 }
 
 func (d *diagnosis) acknowledgeSteps(step checklist.Step) []Step {
-	if step.Mark == "" {
+	if step.MarkWhen == "" {
 		return nil
 	}
 	return d.markSteps(step.MarkWhen, "scribe disaster done "+step.Mark)

@@ -20,45 +20,97 @@ const (
 const (
 	Restore  = "restore"
 	Recovery = "recovery"
+	Failover = "failover"
 )
 
-// An Event is the restore or recovery that has created a cluster.
+// An Event is the restore, recovery or failover that has created a cluster.
 type Event struct {
 	Cluster string `json:"cluster,omitempty"`
 	Cause   string `json:"cause,omitempty"`
-	// Micros is the time of the cluster's first start, in microseconds since the epoch.
+	// Micros is the time of the first start after the latest restore or recovery, in microseconds since
+	// the epoch. It is 0 if there have only been failovers.
 	Micros int64 `json:"time,omitempty"`
 	// Backup is the URL of the backup that was restored. It is empty for an archive or a recovery.
 	Backup string `json:"backup,omitempty"`
 }
 
-// Time returns the time of the cluster's first start.
-func (e Event) Time() time.Time { return time.UnixMicro(e.Micros).UTC() }
+// Time returns Micros as a time, which is zero for 0.
+func (e Event) Time() time.Time {
+	if e.Micros == 0 {
+		return time.Time{}
+	}
+	return time.UnixMicro(e.Micros).UTC()
+}
 
 // A List holds the steps that follow an Event, and what the operator has stated since.
 type List struct {
 	Event
 	Steps []string `json:"steps,omitempty"` // the names of the steps that apply
-	Marks []string `json:"marks,omitempty"` // OriginalLost, keysRestored, and the marks of steps
+	Marks []string `json:"marks,omitempty"` // OriginalLost, and the marks of restrictions and of steps
 }
 
-// Begin returns the List for an event.
-func Begin(e Event, f Facts) *List {
+// Begin returns the List for an event. earlier is the List that the ledger has, or nil.
+func Begin(e Event, earlier *List, f Facts) *List {
 	l := &List{Event: e}
+	if e.Cause == Failover {
+		l = continueAfterFailover(e, earlier)
+	}
+
+	withholdsValues := f.HasBackupKeys || earlier.WithholdsValues() || f.Risks.mayUndoErasures(f.HasSubjects)
+	if withholdsValues {
+		l.addMark(KeysRestored)
+	}
+	if earlier.BlocksApplications() || f.Risks.BlocksApplications {
+		l.addMark(accessRestored)
+	}
+
 	for _, step := range Steps() {
-		if step.applies == nil || step.applies(f) {
+		followsEvent := e.Cause != Failover || step.FollowsFailover || earlier.hasStep(step.Name)
+		if followsEvent && (step.applies == nil || step.applies(l, f)) {
 			l.Steps = append(l.Steps, step.Name)
 		}
-	}
-	if f.WithholdsValues {
-		l.Marks = []string{keysRestored}
 	}
 	return l
 }
 
-// WithholdsValues reports whether the ledger must decrypt no value, because its keys come from a backup and
-// the later erasures may be missing. l may be nil.
-func (l *List) WithholdsValues() bool { return l.HasMark(keysRestored) && !l.HasMark(ErasuresDone) }
+// continueAfterFailover returns the List of a failover without its steps. The successor keeps the stores,
+// the backup and the verifier key, so what the operator has stated about them still holds.
+func continueAfterFailover(e Event, earlier *List) *List {
+	if earlier == nil {
+		// Only a restore or a recovery can be a rehearsal.
+		return &List{Event: e, Marks: []string{OriginalLost}}
+	}
+
+	e.Micros, e.Backup = earlier.Micros, earlier.Backup
+	isOutdated := func(mark string) bool { return mark == AccessDone || mark == HoldsDone || mark == accessRestored }
+	return &List{Event: e, Marks: slices.DeleteFunc(slices.Clone(earlier.Marks), isOutdated)}
+}
+
+// WithholdsValues reports whether the ledger must decrypt no value, because it may lack an erasure that
+// its keys predate. Like the other predicates, it accepts a nil List.
+func (l *List) WithholdsValues() bool { return l.HasMark(KeysRestored) && !l.HasMark(ErasuresDone) }
+
+// MayLackErasures reports whether the saved erasures have yet to be replayed.
+func (l *List) MayLackErasures() bool { return l.hasStep(ErasuresStep) && !l.HasMark(ErasuresDone) }
+
+// BlocksApplications reports whether the ledger must reject the access keys of applications, because
+// any of them may have been revoked.
+func (l *List) BlocksApplications() bool { return l.HasMark(accessRestored) && !l.HasMark(AccessDone) }
+
+// PausesHolds reports whether no hold may expire, because its capture may have been lost.
+func (l *List) PausesHolds() bool { return l.hasStep(holdsStep) && !l.HasMark(HoldsDone) }
+
+// IsOf reports whether l is the List of an event.
+func (l *List) IsOf(e Event) bool { return l != nil && l.Cluster == e.Cluster }
+
+func (l *List) hasStep(name string) bool { return l != nil && slices.Contains(l.Steps, name) }
+
+// addMark must be called only while l is being built.
+func (l *List) addMark(mark string) {
+	if !l.HasMark(mark) && len(l.Marks) < maxMarks {
+		l.Marks = append(l.Marks, mark)
+	}
+}
 
 // HasMark reports whether the operator has made a mark. l may be nil.
 func (l *List) HasMark(mark string) bool { return l != nil && slices.Contains(l.Marks, mark) }
@@ -68,7 +120,7 @@ func (l *List) Remaining(f Facts) []string {
 	names := []string{}
 	for _, step := range Steps() {
 		isObserved := step.isDone != nil && step.isDone(f)
-		if slices.Contains(l.Steps, step.Name) && !isObserved && !l.HasMark(step.Mark) {
+		if l.hasStep(step.Name) && !isObserved && !l.HasMark(step.Mark) {
 			names = append(names, step.Name)
 		}
 	}
@@ -85,7 +137,7 @@ type Change struct {
 
 // With returns the List after a committed change. l may be nil.
 func (l *List) With(c Change) *List {
-	isSameEvent := l != nil && l.Cluster == c.List.Cluster
+	isSameEvent := l.IsOf(c.List.Event)
 	if !isSameEvent && !c.Begins {
 		return l
 	}
@@ -94,9 +146,7 @@ func (l *List) With(c Change) *List {
 		next = List{Event: l.Event, Steps: l.Steps, Marks: slices.Clone(l.Marks)}
 	}
 	for _, mark := range c.List.Marks {
-		if !next.HasMark(mark) && len(next.Marks) < maxMarks {
-			next.Marks = append(next.Marks, mark)
-		}
+		next.addMark(mark)
 	}
 	return &next
 }

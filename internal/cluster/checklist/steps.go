@@ -4,19 +4,26 @@ package checklist
 // again. A rehearsal looks like a real restore in every other respect.
 const OriginalLost = "original-lost"
 
-// ErasuresDone is the mark with which the operator states that the ledger has the erasures which followed
-// its backup.
-const ErasuresDone = "erasures"
+// The marks with which the operator ends a step and its restriction.
+const (
+	ErasuresDone = "erasures" // the ledger has the erasures that it had lost
+	AccessDone   = "access"   // it has the lost revocations, rotations and closings of tenants
+	HoldsDone    = "holds"    // it has the lost captures
+)
 
-// keysRestored is the mark with which a List begins if its ledger withholds values. It is a mark, and not a
-// field, because earlier versions reject a List with an unknown field. No operator can make it.
-const keysRestored = "keys-restored"
+// The marks with which a node begins a restriction. No operator can make them.
+const (
+	KeysRestored   = "keys-restored"
+	accessRestored = "access-restored"
+)
 
-// BackupStep is the name of the step that ends with the cluster's first backup.
-const BackupStep = "backup"
-
-// ErasuresStep is the name of the step that ErasuresDone ends.
-const ErasuresStep = "erasures"
+// The names of the steps that other code refers to.
+const (
+	ErasuresStep = "erasures"
+	AccessStep   = "access"
+	holdsStep    = "holds"
+	BackupStep   = "backup" // ends with the cluster's first backup
+)
 
 // BackupPlaceholder stands for the backup's location in Step.Command. It is the manual's shell
 // variable, because a pasted command would take a plain word for the name of a directory.
@@ -24,15 +31,19 @@ const BackupPlaceholder = "$BACKUP"
 
 // Facts is what a node observes about its cluster.
 type Facts struct {
-	// LacksArchive and LacksKeyStore indicate that another cluster owns that store.
-	LacksArchive, LacksKeyStore bool
-	HasSubjects                 bool
-	HasBooks                    bool // the ledger has ever had one
-	HasBackup                   bool // a backup was completed after the event
-	WithholdsValues             bool // see List.WithholdsValues
+	// These choose the steps and the restrictions when a List begins.
+	Risks         Risks
+	HasSubjects   bool
+	HasBooks      bool // the ledger has ever had one
+	HasBackupKeys bool // the restore has brought keys that no later erasure has reached
+
 	// HasTrustedKey indicates that clients need no new verifier key, because the ledger has kept its
 	// origin, or the former key has endorsed the new one.
 	HasTrustedKey bool
+
+	// These show that a step is done.
+	LacksArchive, LacksKeyStore bool // another cluster owns that store
+	HasBackup                   bool // a backup was completed after the event
 }
 
 // A Step is a task for the operator.
@@ -46,11 +57,14 @@ type Step struct {
 	TakesOver bool
 	// IsStore indicates that the step concerns a store whose state the nodes report in more detail.
 	IsStore bool
-	// Mark, if set, lets the operator end the step. MarkWhen says when that is right.
+	// FollowsFailover indicates that a failover begins the step too.
+	FollowsFailover bool
+	// Mark, if set, lets the operator end the step. MarkWhen says when that is right, unless Command
+	// makes the mark.
 	Mark, MarkWhen string
 
-	applies func(Facts) bool // at the start of the List; nil for always
-	isDone  func(Facts) bool // nil if a node cannot observe the step
+	applies func(*List, Facts) bool // at the start of the List, which has its marks; nil for always
+	isDone  func(Facts) bool        // nil if a node cannot observe the step
 }
 
 // Steps returns all steps, in the order in which an operator takes them. The replay precedes the
@@ -81,7 +95,16 @@ func Steps() []Step {
 		Command:  "scribe erase --replay erasures.ndjson",
 		Mark:     ErasuresDone,
 		MarkWhen: "Once you have replayed the list, acknowledge that",
-		applies:  func(f Facts) bool { return f.HasSubjects || f.WithholdsValues },
+		applies:  func(l *List, f Facts) bool { return f.HasSubjects || l.WithholdsValues() },
+	}, {
+		Name:            AccessStep,
+		Problem:         "revoked access keys and closed tenants may be back",
+		Do:              "Repeat the revocations, rotations and closings from the newest list that you have saved",
+		Command:         "scribe erase --replay erasures.ndjson",
+		FollowsFailover: true,
+		Mark:            AccessDone,
+		MarkWhen:        "Without such a list, repeat them by hand, and acknowledge that",
+		applies:         func(l *List, f Facts) bool { return f.Risks.LacksRevocations || l.BlocksApplications() },
 	}, {
 		Name:     "accounts",
 		Problem:  "the latest changes of the account rules may be missing",
@@ -89,12 +112,20 @@ func Steps() []Step {
 		Command:  "scribe accounts show",
 		Mark:     "accounts",
 		MarkWhen: "Once the rules are right, acknowledge that",
-		applies:  func(f Facts) bool { return f.HasBooks },
+		applies:  func(_ *List, f Facts) bool { return f.HasBooks },
+	}, {
+		Name:            holdsStep,
+		Problem:         "holds do not expire, because their latest captures may be missing",
+		Do:              "Only after the lost captures were reconciled or delivered again, let holds expire",
+		Command:         "scribe disaster done " + HoldsDone,
+		FollowsFailover: true,
+		Mark:            HoldsDone,
+		applies:         func(_ *List, f Facts) bool { return f.Risks.LacksCaptures && f.HasBooks },
 	}, {
 		Name:    BackupStep,
 		Problem: "this cluster has no backup, and the original's backup location rejects it",
-		Do: "Make this cluster the backup's owner. That deletes the entries that only the backup has, " +
-			"so back up to a new location instead if the backup is newer than this ledger",
+		Do: "Make this cluster the backup's owner. That fails if the backup has entries that this ledger lacks; " +
+			"then restore the backup instead, or back up to a new location",
 		Command:   "scribe backup " + BackupPlaceholder + " --take-over",
 		TakesOver: true,
 		Mark:      "no-backup",
@@ -107,7 +138,7 @@ func Steps() []Step {
 		Command:  "scribe checkpoint --verifier-key",
 		Mark:     "verifier-key",
 		MarkWhen: "Once they have the key, acknowledge that",
-		applies:  func(f Facts) bool { return !f.HasTrustedKey },
+		applies:  func(_ *List, f Facts) bool { return !f.HasTrustedKey },
 		isDone:   func(f Facts) bool { return f.HasTrustedKey },
 	}}
 }

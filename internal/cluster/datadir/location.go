@@ -4,14 +4,15 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/checklist"
 	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/raft"
 )
 
 // LocationOptions lets Open tell a copy of a data directory from its original (identity.CheckCopy).
 type LocationOptions struct {
-	// ClusterName is the configured name of the cluster. If it is empty, no location is recorded or
-	// checked.
+	// ClusterName is the configured name of the cluster. It is empty for an embedded ledger, whose
+	// location is neither recorded nor checked.
 	ClusterName string
 	FormerName  string   // see identity.Start
 	Host        string   // see identity.Location
@@ -28,8 +29,11 @@ type LocationOptions struct {
 type locationKeeper struct {
 	opts     *Options
 	recorded identity.Location // the content of the file; zero if there is none
-	current  identity.Location // zero if no location is kept
+	current  identity.Location // zero for an embedded ledger without a disaster
 }
+
+// isEmbedded reports whether the directory is opened without a place of its own.
+func (k *locationKeeper) isEmbedded() bool { return k.opts.Location.ClusterName == "" }
 
 // locationOf returns where the directory of id is being started.
 func locationOf(opts *Options, id *identity.Record) identity.Location {
@@ -41,13 +45,15 @@ func locationOf(opts *Options, id *identity.Record) identity.Location {
 // running is marked, so that it cannot take the original's place while the original restarts.
 func (k *locationKeeper) check(id *identity.Record) error {
 	o := k.opts
-	if o.Location.ClusterName == "" {
-		// The caller has turned the check off (see LocationOptions).
-		return nil
-	}
 	was, err := identity.ReadLocation(o.FS, o.Dir)
 	if err != nil {
 		return err
+	}
+	if was != nil {
+		k.recorded = *was
+	}
+	if k.isEmbedded() {
+		return nil
 	}
 
 	s := identity.Start{Now: locationOf(o, id), FormerName: o.Location.FormerName}
@@ -64,7 +70,7 @@ func (k *locationKeeper) check(id *identity.Record) error {
 		}
 	}
 	if was != nil {
-		s.Was, k.recorded = *was, *was
+		s.Was = *was
 	} else {
 		s.Was = presumedLocation(id, s.Now)
 	}
@@ -108,19 +114,32 @@ func presumedLocation(id *identity.Record, now identity.Location) identity.Locat
 }
 
 // begin records the location of an accepted directory, or that it is moving.
-func (k *locationKeeper) begin(id *identity.Record, isNew bool) {
-	if k.opts.Location.ClusterName == "" {
+func (k *locationKeeper) begin(id *identity.Record, s start) {
+	event, risks := k.findDisaster(id, s)
+	if k.isEmbedded() {
+		k.noteEmbeddedDisaster(event, risks)
 		return
 	}
+
 	k.current = locationOf(k.opts, id)
-	k.current.Disaster = k.findDisaster(id, isNew)
-	if isNew || k.recorded.IsUnstartedIn(id.ClusterID) || k.recorded.RaftAddr == k.current.RaftAddr {
+	k.current.Disaster, k.current.Risks = event, risks
+	if s.isNew || k.recorded.IsUnstartedIn(id.ClusterID) || k.recorded.RaftAddr == k.current.RaftAddr {
 		_ = k.record(k.current) // update tries again.
 		return
 	}
 	moving := k.recorded
-	moving.MovingTo, moving.Disaster = k.current.RaftAddr, k.current.Disaster
+	moving.MovingTo, moving.Disaster, moving.Risks = k.current.RaftAddr, event, risks
 	_ = k.record(moving) // update supersedes it.
+}
+
+// noteEmbeddedDisaster records only the event, and leaves the place at which a node last ran as it is.
+func (k *locationKeeper) noteEmbeddedDisaster(event checklist.Event, risks checklist.Risks) {
+	if event.Cluster == "" {
+		return
+	}
+	k.current = k.recorded
+	k.current.ClusterID, k.current.Disaster, k.current.Risks = event.Cluster, event, risks
+	_ = k.record(k.current) // The log gets the event too.
 }
 
 // update records the location once the committed membership has this node's address.

@@ -66,18 +66,24 @@ func (d *dirOpener) open() (*identity.Record, error) {
 	if err := d.identity.location.check(id); err != nil {
 		return nil, err
 	}
-	d.identity.location.begin(id, false)
-	if err = d.openLog(id); err == nil {
-		err = id.FinishRecovery(opts.FS, opts.Dir, d.log)
+	if err := d.openLog(id); err != nil {
+		return nil, err
 	}
-	if err == nil && id.Instance == 0 { // created by a version without instances
+	if err := id.FinishRecovery(opts.FS, opts.Dir, d.log); err != nil {
+		return nil, err
+	}
+	d.identity.location.begin(id, start{hasRun: hasRun(d.log), isProtected: d.identity.MayHoldKeys()})
+
+	if id.Instance == 0 { // created by a version without instances
 		id.Instance = identity.NewInstance(d.rand)
-		err = id.Write(opts.FS, opts.Dir)
+		if err := id.Write(opts.FS, opts.Dir); err != nil {
+			return nil, err
+		}
 	}
 	if err := id.ReadAgreed(opts.FS, opts.Dir); err != nil {
 		opts.Logger.Warn("cannot read the bootstrap record; it is not needed once the members know each other", "problem", err)
 	}
-	return id, err
+	return id, nil
 }
 
 // checkDirectory rejects a directory that belongs to another node or whose parts do not belong
@@ -131,7 +137,8 @@ func (d *dirOpener) initDirectory() (*identity.Record, error) {
 	if err := d.checkFirstLogFile(); err != nil {
 		return nil, err
 	}
-	d.identity.location.begin(id, true) // before IDENTITY, because a later start cannot recognize a restore
+	// This precedes IDENTITY, because a later start cannot recognize a restore.
+	d.identity.location.begin(id, start{isNew: true, isProtected: d.identity.MayHoldKeys()})
 	if err := id.Write(d.opts.FS, d.opts.Dir); err != nil {
 		return nil, fmt.Errorf("write identity: %w", err)
 	}

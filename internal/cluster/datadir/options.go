@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/bootstrap"
+	"github.com/scribe-ledger/scribe/internal/cluster/checklist"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tier/archive"
@@ -32,6 +33,9 @@ type Options struct {
 
 	Origin   string // of the ledger's checkpoints; empty for the default
 	HasStore bool   // the node can read segments from an object store
+	// InspectKeys examines the node's key store. Open calls it only at the first start after a restore or
+	// a recovery.
+	InspectKeys func(ledgerID string) checklist.KeyAge
 }
 
 // bootstrapsAlone reports whether a new directory becomes the only initial member of a cluster,

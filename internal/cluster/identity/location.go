@@ -31,9 +31,10 @@ type Location struct {
 	Seeds string `json:"seeds,omitempty"`
 	// Original is the address at which another directory with this identity was found running.
 	Original string `json:"copy_of,omitempty"`
-	// Disaster is the restore or recovery that has created the cluster, if this directory took part in
-	// it. Before the first start after an offline restore, it has only the backup.
+	// Disaster is the restore, recovery or failover that has created the cluster, if this directory took
+	// part in it. Before the first start after an offline restore, it has only the backup.
 	Disaster checklist.Event `json:"disaster,omitzero"`
+	Risks    checklist.Risks `json:"risks,omitzero"` // of Disaster
 }
 
 // IsSamePlace reports whether both locations are the same directory at the same address. If the

@@ -31,11 +31,21 @@ func (n *Node) MarkChecklist(ctx context.Context, mark string) error {
 		return n.removeWithheldFile()
 	default:
 		return &nodeapi.ChangeError{Problem: nodeapi.Conflict,
-			Reason: "this cluster does not come from a restore or a recovery, so it has no steps to finish; check the endpoint"}
+			Reason: "this cluster does not come from a restore, a recovery or a failover, so it has no steps to finish; check the endpoint"}
 	}
 
-	change := checklist.Change{List: *list, Begins: !isRecorded}
-	change.List.Marks = append(slices.Clone(list.Marks), mark)
+	if err := n.addMark(ctx, checklist.Change{List: *list, Begins: !isRecorded}, mark); err != nil {
+		return err
+	}
+	if endsWithholding {
+		return n.removeWithheldFile()
+	}
+	return nil
+}
+
+// addMark proposes change with one more mark, and returns once this node has applied it.
+func (n *Node) addMark(ctx context.Context, change checklist.Change, mark string) error {
+	change.List.Marks = append(slices.Clone(change.List.Marks), mark)
 	data, err := command.EncodeChecklist(change)
 	if err != nil {
 		return err
@@ -43,6 +53,7 @@ func (n *Node) MarkChecklist(ctx context.Context, mark string) error {
 	if _, err := n.submitter.submit(ctx, newProposal(data)); err != nil {
 		return err
 	}
+
 	// A follower learns the outcome from the leader, possibly before it has applied the command.
 	if err := n.Barrier(ctx); err != nil {
 		return err
@@ -50,9 +61,6 @@ func (n *Node) MarkChecklist(ctx context.Context, mark string) error {
 	if !n.ledger.Checklist().HasMark(mark) {
 		return &nodeapi.ChangeError{Problem: nodeapi.Conflict,
 			Reason: "the steps of a later restore or recovery have replaced the list; run scribe doctor again"}
-	}
-	if endsWithholding {
-		return n.removeWithheldFile()
 	}
 	return nil
 }
@@ -63,8 +71,8 @@ type checklistRecording struct {
 	next    stepwise.Timer
 }
 
-// recordChecklist is the step that puts the checklist of this node's restore or recovery into the
-// log, so that the list no longer depends on this node. It also removes the file that withholds values,
+// recordChecklist is the step that puts the checklist of this node's event into the log, so that the
+// list no longer depends on this node. It also removes the file that withholds values,
 // once another member has taken the operator's mark.
 func (n *Node) recordChecklist() (worked bool) {
 	r := &n.checklistRecording
@@ -87,16 +95,11 @@ func (n *Node) recordChecklist() (worked bool) {
 	if !r.next.IsDue(n.opts.Now()) {
 		return false
 	}
-	// The cluster's first signing key decides whether clients need a new verifier key.
-	signing := n.ledger.Signing()
-	hasOwnKey := signing != nil && !signing.Inherited(n.ClusterID())
-	// A member that joins learns only from the list that values are withheld, so that list cannot wait.
-	waitsForKey := !hasOwnKey && !n.WithholdsValues()
-	if waitsForKey {
+	list, isRecorded := n.currentChecklist()
+	if n.waitsForSigningKey(list) {
 		n.finishChecklistAttempt(nil)
 		return false
 	}
-	list, isRecorded := n.currentChecklist()
 	data, err := command.EncodeChecklist(checklist.Change{List: *list, Begins: !isRecorded})
 	if err != nil {
 		n.finishChecklistAttempt(err)
@@ -104,6 +107,21 @@ func (n *Node) recordChecklist() (worked bool) {
 	}
 	r.pending = n.submitter.begin(newProposal(data), time.Time{})
 	return true
+}
+
+// waitsForSigningKey reports whether to record list only after the cluster's first signing key, which
+// decides whether clients need a new verifier key.
+func (n *Node) waitsForSigningKey(list *checklist.List) bool {
+	// A member that joins learns of a restriction only from the list. Unknown keys cannot wait either, or
+	// the first subject since the event would count as one that was restored.
+	_, risks := n.identity.Disaster()
+	isUrgent := list.WithholdsValues() || list.BlocksApplications() || list.PausesHolds() || risks.Keys == checklist.KeysUnknown
+	if isUrgent || list.Cause == checklist.Failover {
+		return false
+	}
+
+	signing := n.ledger.Signing()
+	return signing == nil || signing.Inherited(n.ClusterID())
 }
 
 // finishChecklistAttempt schedules the next attempt. It does so after a success too, because a follower
@@ -134,25 +152,40 @@ func (n *Node) checklistPause() time.Duration {
 
 // pendingDisaster returns the event that this node has noted and the log lacks, or the zero Event.
 func (n *Node) pendingDisaster() checklist.Event {
-	event := n.identity.Disaster()
-	if list := n.ledger.Checklist(); list != nil && list.Cluster == event.Cluster {
+	event, _ := n.identity.Disaster()
+	if n.ledger.Checklist().IsOf(event) {
 		return checklist.Event{}
 	}
 	return event
 }
 
-// currentChecklist returns the checklist of the latest restore or recovery, or nil. Until the log has
-// that list, the ledger may still hold the list of an earlier event, which no longer counts.
+// currentChecklist returns the checklist of the latest event, or nil. Until the log has that list, the
+// ledger may still hold the list of an earlier event, which no longer counts. It never blocks.
 func (n *Node) currentChecklist() (list *checklist.List, isRecorded bool) {
-	if event := n.pendingDisaster(); event.Cluster != "" {
-		return checklist.Begin(event, n.checklistFacts(event)), false
+	// The ledger's list is read first, so that a list that arrives meanwhile cannot count as the earlier one.
+	recorded := n.ledger.Checklist()
+	event, risks := n.identity.Disaster()
+	if event.Cluster == "" || recorded.IsOf(event) {
+		return recorded, true
 	}
-	return n.ledger.Checklist(), true
+
+	keyCluster := event.Cluster
+	if event.Cause == checklist.Failover && recorded != nil {
+		keyCluster = recorded.Cluster // Clients follow a failover by themselves.
+	}
+	facts := checklist.Facts{
+		Risks:         risks,
+		HasSubjects:   n.ledger.Erasure().Revision > 0,
+		HasBooks:      n.ledger.Books() != nil,
+		HasBackupKeys: n.hasBackupKeys(),
+		HasTrustedKey: hasTrustedKey(n.ledger.Signing(), keyCluster),
+	}
+	return checklist.Begin(event, recorded, facts), false
 }
 
 // predatesDisaster reports whether a time precedes the latest restore or recovery.
 func (n *Node) predatesDisaster(micros int64) bool {
-	if event := n.pendingDisaster(); event.Cluster != "" {
+	if event := n.pendingDisaster(); event.Micros != 0 {
 		return micros < event.Micros
 	}
 	list := n.ledger.Checklist()
@@ -166,11 +199,12 @@ func (n *Node) checklistStatus() *nodeapi.Checklist {
 		return nil
 	}
 	return &nodeapi.Checklist{Cause: list.Cause, Time: list.Time(), Backup: list.Backup,
-		OriginalLost: list.HasMark(checklist.OriginalLost), Remaining: list.Remaining(n.checklistFacts(list.Event)),
-		ValuesWithheld: n.WithholdsValues()}
+		OriginalLost: list.HasMark(checklist.OriginalLost), Remaining: list.Remaining(n.observeSteps(list.Event)),
+		ValuesWithheld: n.WithholdsValues(), ApplicationsBlocked: list.BlocksApplications()}
 }
 
-func (n *Node) checklistFacts(event checklist.Event) checklist.Facts {
+// observeSteps returns the facts that show which steps are done.
+func (n *Node) observeSteps(event checklist.Event) checklist.Facts {
 	stores := n.owners.status()
 	lacks := func(kind ownership.Kind) bool {
 		return slices.ContainsFunc(stores, func(s nodeapi.StoreOwner) bool {
@@ -181,13 +215,10 @@ func (n *Node) checklistFacts(event checklist.Event) checklist.Facts {
 	}
 	lastBackup, _ := n.lastBackup()
 	return checklist.Facts{
-		LacksArchive:    lacks(ownership.Archive),
-		LacksKeyStore:   lacks(ownership.Keys),
-		HasSubjects:     n.ledger.Erasure().Revision > 0,
-		HasBooks:        n.ledger.Books() != nil,
-		WithholdsValues: n.WithholdsValues(),
-		HasBackup:       !lastBackup.IsZero(),
-		HasTrustedKey:   hasTrustedKey(n.ledger.Signing(), event.Cluster),
+		LacksArchive:  lacks(ownership.Archive),
+		LacksKeyStore: lacks(ownership.Keys),
+		HasBackup:     !lastBackup.IsZero(),
+		HasTrustedKey: hasTrustedKey(n.ledger.Signing(), event.Cluster),
 	}
 }
 

@@ -17,7 +17,8 @@ func (o *Options) DataDir() *datadir.Options {
 	}
 	return &datadir.Options{FS: o.FS, Dir: o.Dir, NodeID: o.NodeID, RaftAddr: o.RaftAddr, HTTPAddr: o.HTTPAddr, Initial: o.Initial,
 		Join: o.Join, Restore: o.Restore, Location: o.Location, WAL: o.WAL, Logger: o.Logger, Registerer: o.Registerer,
-		Origin: o.Ledger.Origin, HasStore: o.Tier != nil || o.Ledger.Cold != nil, RestoredBackup: o.RestoredBackup, Wall: wall}
+		Origin: o.Ledger.Origin, HasStore: o.Tier != nil || o.Ledger.Cold != nil, RestoredBackup: o.RestoredBackup, Wall: wall,
+		InspectKeys: o.inspectKeys}
 }
 
 // SourceTier returns the store from which a new directory is restored: RestoreSource if there is one,

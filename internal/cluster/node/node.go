@@ -121,6 +121,7 @@ type Node struct {
 
 	checklistRecording checklistRecording
 	withheld           atomic.Pointer[keybackup.Withheld] // the file of the data directory, or nil
+	hasJoinedSuccessor atomic.Bool                        // this start has joined a cluster that may have a checklist
 	steppedAttempts    []steppedAttempt                   // only in manual mode; owned by the caller of the steps
 
 	expiryCounts expiryCounts

@@ -227,7 +227,9 @@ func (n *Node) openCore() error {
 	n.raft.incarnation = n.rand.Uint64() &^ largeBatchBit
 	n.applied.index.Store(index)
 	n.clock.inheritAges()
-	n.auth.justJoined.Store(len(n.identity.Record.Founding) == 0 && n.log.LastIndex() == 0)
+	hasJustJoined := len(n.identity.Record.Founding) == 0 && n.log.LastIndex() == 0
+	n.auth.justJoined.Store(hasJustJoined)
+	n.hasJoinedSuccessor.Store(hasJustJoined && n.LedgerID() != n.ClusterID())
 	n.owners.isFirstStart.Store(isUnusedLog(n.log, index) && n.identity.IsInitialMembership(members))
 	n.level.advance(members.Level) // a seal point is committed
 	n.undecided.through.Store(n.log.LastIndex())

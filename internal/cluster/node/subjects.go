@@ -41,26 +41,36 @@ func (n *Node) openSubjects(lo *ledger.Options) {
 		host.Archive = o.Tier.Store
 	}
 	n.keyStore = keystore.New(host, subject.Options{Ledger: subjectLedger{n}, IsWithheld: n.WithholdsValues,
-		Access: func() *access.Table { return n.ledger.Access() },
-		Index:  subject.IndexOptions{History: subjectLedger{n}, FS: o.FS, Dir: path.Join(o.Dir, "cache")}})
+		BeforeRestore: n.withholdForAddedKeys,
+		Access:        func() *access.Table { return n.ledger.Access() },
+		Index:         subject.IndexOptions{History: subjectLedger{n}, FS: o.FS, Dir: path.Join(o.Dir, "cache")}})
 	n.subjects = n.keyStore.Keys
 	if n.subjects != nil {
 		lo.OnSubjectChange = n.subjects.Forget
 	}
 }
 
+// isInDataDir reports whether a store is a folder of the data directory.
+func (o *Options) isInDataDir(store objstore.Store) bool {
+	dir, isDir := strings.CutPrefix(store.Name(), "dir:")
+	dir, _ = filepath.Abs(dir)
+	data, _ := filepath.Abs(o.Dir)
+	rel, err := filepath.Rel(data, dir)
+	return isDir && err == nil && filepath.IsLocal(rel)
+}
+
+// hasKeysInDataDir reports whether the key store is lost or copied together with the data directory.
+func (o *Options) hasKeysInDataDir() bool {
+	return o.KeyStore != nil && (o.KeyStore.IsPrivate || o.isInDataDir(o.KeyStore.Objects))
+}
+
 // keyStoreRisk returns a message if the archive would survive the loss of this node's disk, but the
 // keys of its values would not.
 func keyStoreRisk(opts *Options, state *erasure.State) string {
-	isOnDisk := func(store objstore.Store) bool {
-		dir, isDir := strings.CutPrefix(store.Name(), "dir:")
-		dir, _ = filepath.Abs(dir)
-		data, _ := filepath.Abs(opts.Dir)
-		rel, err := filepath.Rel(data, dir)
-		return isDir && err == nil && filepath.IsLocal(rel)
+	if state.Revision == 0 || !opts.hasKeysInDataDir() {
+		return ""
 	}
-	if state.Revision == 0 || opts.KeyStore == nil || opts.Tier == nil || opts.Tier.Private || opts.Tier.Backup ||
-		(!opts.KeyStore.IsPrivate && !isOnDisk(opts.KeyStore.Objects)) || isOnDisk(opts.Tier.Store) {
+	if t := opts.Tier; t == nil || t.Private || t.Backup || opts.isInDataDir(t.Store) {
 		return ""
 	}
 	return "the key store is in this node's data directory, so no value that has a subject could be restored from the archive " +

@@ -73,7 +73,7 @@ func (n *Node) createComponents() {
 	n.submitter = &submitter{
 		ledger: n.ledger, rebuilding: &n.rebuilding, lifecycle: n.lifecycle, clock: n.clock,
 		health: n.health, queue: n.queue, inbox: n.inbox, barrier: n.Barrier,
-		planner: &writeplan.Planner{Ledger: n.ledger, Keys: n.subjects, Clock: planClock{n.clock}},
+		planner: &writeplan.Planner{Ledger: n.ledger, Keys: n.subjects, Clock: planClock{n.clock}, PausesHolds: n.pausesHolds},
 	}
 	n.extractRecorder = &extractRecorder{ledger: n.ledger, submitter: n.submitter}
 	n.filterRecorder = &filterRecorder{

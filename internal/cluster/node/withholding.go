@@ -1,26 +1,66 @@
 package node
 
 import (
+	"context"
 	"fmt"
+	"time"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/checklist"
+	"github.com/scribe-ledger/scribe/internal/cluster/keystore"
 	"github.com/scribe-ledger/scribe/internal/storage/keybackup"
 )
 
-// A backup has the keys of the people who were erased after it was taken. A ledger that was restored with
-// those keys therefore decrypts no value until an operator has made the mark checklist.ErasuresDone.
+// A ledger that has gone back in time may lack an erasure. If its keys may be older than that erasure too,
+// it decrypts no value until an operator has made the mark checklist.ErasuresDone.
 //
-// Two records state this. The restore leaves a file in each directory that it fills, which takes effect from
-// the first start. The checklist then carries the state to the members that join, and through a recovery.
-// An embedded ledger has only the file. The owner records of the stores repeat the state for a further
-// restore, which finds the backup's keys in the key store.
+// The node decides that at its first start, from three records: the file with which a restore marks the
+// keys of a backup, the checklist that the ledger has inherited, and the key store's owner record. The new
+// checklist then carries the state to the members that join, and the owner record to a further restore.
+
+// inspectKeysTimeout limits how long a store that is down delays the first start.
+const inspectKeysTimeout = 10 * time.Second
+
+// inspectKeys implements datadir.Options.InspectKeys.
+func (o *Options) inspectKeys(ledgerID string) checklist.KeyAge {
+	if o.KeyStore == nil {
+		return checklist.KeysUnknown
+	}
+
+	ctx := context.Background()
+	if !o.Manual {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, inspectKeysTimeout)
+		defer cancel()
+	}
+
+	age, err := keystore.Inspect(ctx, keystore.Inspection{Store: o.KeyStore.Objects, LedgerID: ledgerID,
+		IsInDataDir: o.hasKeysInDataDir(), HasStagedKeys: keybackup.IsStaged(o.FS, o.Dir)})
+	if err != nil {
+		o.Logger.Warn("cannot tell whether the key store has the latest erasures", "error", err)
+	}
+	return age
+}
 
 // WithholdsValues reports whether the node withholds the values that have a subject. It never blocks.
 func (n *Node) WithholdsValues() bool {
-	if file := n.withheld.Load(); file != nil {
-		return !n.isObsolete(file)
+	list, _ := n.currentChecklist()
+	return list.WithholdsValues() || n.hasBackupKeys()
+}
+
+// withholdForAddedKeys implements subject.Options.BeforeRestore. The added keys come from a backup, so
+// they may be those of a person whose erasure the ledger has lost.
+func (n *Node) withholdForAddedKeys(ctx context.Context) error {
+	list, isRecorded := n.currentChecklist()
+	if !list.MayLackErasures() || list.WithholdsValues() {
+		return nil
 	}
-	return n.ledger.Checklist().WithholdsValues()
+	return n.addMark(ctx, checklist.Change{List: *list, Begins: !isRecorded}, checklist.KeysRestored)
+}
+
+// hasBackupKeys reports whether the restore's file is present and still counts.
+func (n *Node) hasBackupKeys() bool {
+	file := n.withheld.Load()
+	return file != nil && !n.isObsolete(file)
 }
 
 // isObsolete reports whether the log has the mark that ends the effect of file, which may be nil.

@@ -52,6 +52,9 @@ func (p *Plan) LookUp(ctx context.Context, cmd *ledger.Command, isCurrent bool) 
 	if err != nil {
 		return Facts{}, LookupError(ctx, err)
 	}
+	if rules.violation == nil {
+		rules.violation = p.checkExpiries(cmd)
+	}
 	// The first attempt may precede the rules. Its retry must get its receipt, and not a violation.
 	if rules.violation != nil || p.mustDetectRetry(cmd) {
 		isIdempotencyKeyUsed := p.isUsed(cmd.IdempotencyKey)

@@ -18,6 +18,8 @@ type Planner struct {
 	Ledger *ledger.Ledger
 	Keys   *subject.Keys // nil without a key store
 	Clock  Clock
+	// PausesHolds reports whether the ledger may have lost captures, so that no hold may expire.
+	PausesHolds func() bool
 }
 
 // A Plan covers a prefix of a chain of writes, as of one state of the ledger.

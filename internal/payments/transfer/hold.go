@@ -1,6 +1,7 @@
 package transfer
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math/big"
@@ -28,6 +29,9 @@ const (
 // Voided is the code of the decline that a void stores if it arrives before its reservation.
 const Voided = "voided"
 
+// ExpiryData is the data that marks a void as an expiry.
+const ExpiryData = `{"expired":true}`
+
 // ErrAboveHold indicates a capture of more than was reserved.
 var ErrAboveHold = errors.New("the capture exceeds the amount of its hold")
 
@@ -49,6 +53,13 @@ func (r *Record) OpensHold() bool { return r.IsReservation() && r.Outcome == App
 // IsClosing reports whether r is the capture or the void of a reservation.
 func (r *Record) IsClosing() bool {
 	return (r.hasAction(Capture) || r.hasAction(Void)) && r.Outcome == Applied
+}
+
+// IsExpiry reports whether r is a void whose data has the field of ExpiryData.
+func (r *Record) IsExpiry() bool {
+	var fields map[string]json.RawMessage
+	_ = json.Unmarshal(r.Data, &fields) // Other data has no fields.
+	return r.hasAction(Void) && string(fields["expired"]) == "true"
 }
 
 // IsEarlyVoid reports whether r declines a reservation that had not arrived when it was voided.

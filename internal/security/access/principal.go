@@ -34,6 +34,12 @@ func (p *Principal) May(need Permission) bool {
 	return slices.Contains(grants[p.Role], need) || (need == ManageSubjects && p.ManageSubjects)
 }
 
+// IsApplication reports whether the principal serves an application or a customer. The other roles operate
+// or check the whole ledger.
+func (p *Principal) IsApplication() bool {
+	return p.Role == Reader || p.Role == Writer || p.Role == Provisioner || (p.Role == Auditor && p.Prefixes != nil)
+}
+
 // HasSameRights reports whether p and other may do the same things.
 func (p *Principal) HasSameRights(other *Principal) bool {
 	return p.Role == other.Role && slices.Equal(p.Prefixes, other.Prefixes) && p.NeighborProofs == other.NeighborProofs &&

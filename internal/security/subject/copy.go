@@ -34,18 +34,11 @@ type Copy struct {
 
 // OpenCopy lists the copy in objects, which may be empty.
 func OpenCopy(ctx context.Context, objects objstore.Store) (*Copy, error) {
-	allow := func(context.Context) error { return nil }
-	c := &Copy{store: store{objects: objects, now: time.Now, breaker: objstore.NewBreaker(),
-		readSlots: quota.NewSlots(readSlots), writeSlots: quota.NewSlots(writeSlots), checkWrite: allow, checkDestroy: allow}, keys: make(map[erasure.KeyID]struct{}),
-		tombstones: make(map[erasure.SubjectID]uint32), orders: make(map[erasure.SubjectID]uint32), erasures: make(map[erasure.SubjectID]uint32)}
-	for name, err := range c.store.list(ctx, keyringPrefix) {
-		if err != nil {
-			return nil, err
-		}
-		if isKeyringObject(name) {
-			c.keyrings = append(c.keyrings, name)
-		}
+	c, err := listKeyrings(ctx, objects)
+	if err != nil {
+		return nil, err
 	}
+
 	for v, err := range c.store.inventories(ctx, keysPrefix) {
 		if err != nil {
 			return nil, err
@@ -382,4 +375,30 @@ func forEach[T any](ctx context.Context, items iter.Seq[T], do func(context.Cont
 		return err
 	}
 	return ctx.Err()
+}
+
+// HasKeyring reports whether a key store or a copy has a keyring, without listing its keys.
+func HasKeyring(ctx context.Context, objects objstore.Store) (bool, error) {
+	c, err := listKeyrings(ctx, objects)
+	if err != nil {
+		return false, err
+	}
+	return c.HasKeyring(), nil
+}
+
+// listKeyrings returns a Copy that knows only its keyrings.
+func listKeyrings(ctx context.Context, objects objstore.Store) (*Copy, error) {
+	allow := func(context.Context) error { return nil }
+	c := &Copy{store: store{objects: objects, now: time.Now, breaker: objstore.NewBreaker(),
+		readSlots: quota.NewSlots(readSlots), writeSlots: quota.NewSlots(writeSlots), checkWrite: allow, checkDestroy: allow}, keys: make(map[erasure.KeyID]struct{}),
+		tombstones: make(map[erasure.SubjectID]uint32), orders: make(map[erasure.SubjectID]uint32), erasures: make(map[erasure.SubjectID]uint32)}
+	for name, err := range c.store.list(ctx, keyringPrefix) {
+		if err != nil {
+			return nil, err
+		}
+		if isKeyringObject(name) {
+			c.keyrings = append(c.keyrings, name)
+		}
+	}
+	return c, nil
 }

@@ -16,6 +16,8 @@ import (
 type destroyer struct {
 	store  *store
 	permit func() error
+	// beforeRestore enforces Options.BeforeRestore in putOrRepair. It is nil unless an operator restores.
+	beforeRestore func() error
 }
 
 // A deniedError is the error of Options.CheckWrite or Options.CheckDestroy for a destroyer.

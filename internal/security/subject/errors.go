@@ -13,8 +13,8 @@ var (
 	ErrErased = errors.New("the value was erased")
 	// ErrExpired is the ErrErased of a value whose subject's latest erasure was an expiry.
 	ErrExpired = fmt.Errorf("%w when its retention ended", ErrErased)
-	// ErrWithheld indicates that a value may have been erased after the backup from which the ledger was restored.
-	ErrWithheld = errors.New("values with a subject are withheld, because this ledger was restored from a backup that lacks later erasures; " +
+	// ErrWithheld indicates that a value may have been erased in writes that a restore or a recovery has lost.
+	ErrWithheld = errors.New("values with a subject are withheld, because this ledger was restored or recovered, and may lack later erasures; " +
 		"an admin must run scribe erase --replay with the newest list or, if none is missing, scribe disaster done erasures " +
 		"(in a program, embedded.WithErasuresDone)")
 	// ErrCorrupt indicates that a value or a key fails authentication.

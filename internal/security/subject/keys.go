@@ -77,6 +77,8 @@ type Options struct {
 	Access func() *access.Table
 	// IsWithheld reports whether no value may be decrypted now; see ErrWithheld. It may be nil.
 	IsWithheld func() bool
+	// BeforeRestore must succeed before Restore adds a key or a keyring that the store lacks. It may be nil.
+	BeforeRestore func(context.Context) error
 	// Index is required by FindMissing and RecordLoss.
 	Index IndexOptions
 	// Retry is the policy for requests to the store. MaxDelay defaults to 5 s.
@@ -107,8 +109,9 @@ type keysState struct {
 	checkStore, checkRotation func(context.Context) error
 	checkLoss                 func(context.Context, bool) error
 
-	access     func() *access.Table
-	isWithheld func() bool
+	access        func() *access.Table
+	isWithheld    func() bool
+	beforeRestore func(context.Context) error
 
 	index   keyIndex
 	missing missingKeys
@@ -151,6 +154,9 @@ func New(o Options) *Keys {
 	if o.IsWithheld == nil {
 		o.IsWithheld = func() bool { return false }
 	}
+	if o.BeforeRestore == nil {
+		o.BeforeRestore = func(context.Context) error { return nil }
+	}
 	if o.Now == nil {
 		o.Now = time.Now
 	}
@@ -159,7 +165,7 @@ func New(o Options) *Keys {
 		store: store{objects: o.Objects, retry: o.Retry, now: o.Now, breaker: objstore.NewBreaker(),
 			readSlots: quota.NewSlots(readSlots), writeSlots: quota.NewSlots(writeSlots), checkWrite: o.CheckWrite, checkDestroy: o.CheckDestroy},
 		checkStore: o.CheckStore, checkRotation: o.CheckRotation, checkLoss: o.CheckLoss, access: o.Access,
-		isWithheld: o.IsWithheld, loading: make(semaphore, 1), index: keyIndex{o.Index, o.Now, make(semaphore, 1)}}
+		isWithheld: o.IsWithheld, beforeRestore: o.BeforeRestore, loading: make(semaphore, 1), index: keyIndex{o.Index, o.Now, make(semaphore, 1)}}
 	if k.owner == nil {
 		k.owner = soleOwner{&k.store}
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -32,14 +33,18 @@ func (k *Keys) Restore(ctx context.Context, objects ...Object) (RestoreResult, e
 	return k.restoreBatch(ctx, objects, true)
 }
 
-// restoreBatch implements Restore. Without revivesHeld, it skips a held key that has a tombstone.
-func (k *Keys) restoreBatch(ctx context.Context, objects []Object, revivesHeld bool) (RestoreResult, error) {
+// restoreBatch implements Restore. Unless isByOperator is set, it skips a held key that has a tombstone.
+func (k *Keys) restoreBatch(ctx context.Context, objects []Object, isByOperator bool) (RestoreResult, error) {
 	var restored, rejected atomic.Int64
 	group, ctx := stepwise.NewGroup(ctx, maxRequests)
 	d := k.store.newDestroyer(ctx)
+	if isByOperator {
+		d.beforeRestore = sync.OnceValue(func() error { return k.beforeRestore(ctx) })
+	}
+
 	for i, o := range objects {
 		restore := func() error {
-			isRestored, err := k.restoreObject(ctx, d, o, revivesHeld)
+			isRestored, err := k.restoreObject(ctx, d, o, isByOperator)
 			if errors.Is(err, errRejected) {
 				rejected.Add(1)
 				return nil
@@ -62,7 +67,7 @@ func (k *Keys) restoreBatch(ctx context.Context, objects []Object, revivesHeld b
 
 // restoreObject restores a keyring, a tombstone or a key. It returns errRejected for a key that the
 // keyring does not open. A backup may be older than an erasure, and must not undo it.
-func (k *Keys) restoreObject(ctx context.Context, d destroyer, o Object, revivesHeld bool) (isRestored bool, err error) {
+func (k *Keys) restoreObject(ctx context.Context, d destroyer, o Object, isByOperator bool) (isRestored bool, err error) {
 	if isKeyringObject(o.Name) {
 		return k.restoreKeyring(ctx, d, o)
 	}
@@ -113,13 +118,13 @@ func (k *Keys) restoreObject(ctx context.Context, d destroyer, o Object, revives
 	}
 
 	// The store may have a tombstone that the ledger lacks. Sweep then destroys the key again, but
-	// under a hold it would leave the key next to its tombstone. Such a key is restored only if
-	// revivesHeld is set, which takes an operator's command.
+	// under a hold it would leave the key next to its tombstone. Such a key is restored only by
+	// an operator's command.
 	if status.Hold {
 		switch v, err := k.store.inventory(ctx, id.Subject); {
 		case err != nil:
 			return false, err
-		case id.Generation <= v.destroyed && revivesHeld:
+		case id.Generation <= v.destroyed && isByOperator:
 			return k.reviveHeldKey(ctx, d, id, o)
 		case id.Generation <= v.destroyed:
 			return false, nil
@@ -230,6 +235,12 @@ func (d destroyer) putOrRepair(ctx context.Context, o Object) error {
 		return d.store.sync(ctx, o.Name)
 	case isCorrupt(err), err == nil && !isKeyringObject(o.Name): // a key has only one valid content
 		if err := d.delete(ctx, o.Name); err != nil {
+			return err
+		}
+	}
+
+	if d.beforeRestore != nil {
+		if err := d.beforeRestore(); err != nil {
 			return err
 		}
 	}

@@ -25,9 +25,10 @@ func NewBackend(n *node.Node) *httpapi.Backend {
 			gated := l.WithGate(gate)
 			return newView(gated, prover.Through(gated))
 		},
-		Store:    l,
-		Replica:  n,
-		Subjects: n.Subjects(),
+		Store:        l,
+		Replica:      n,
+		Subjects:     n.Subjects(),
+		Applications: n,
 		Member: &httpapi.Member{
 			Writes:   n,
 			Keys:     n,

@@ -49,8 +49,8 @@ type Staged struct {
 	Lost int
 	// IsIncomplete indicates that the ledger has subjects, and that the restore may lack their keys.
 	IsIncomplete bool
-	// MayUndoErasures indicates that the keys are a backup's, which no later erasure has reached.
-	MayUndoErasures bool
+	// IsFromBackup indicates that the keys are a backup's, which no later erasure has reached.
+	IsFromBackup bool
 }
 
 // Problem describes the keys that the restore lacks, or returns "".
@@ -109,7 +109,7 @@ func Stage(ctx context.Context, backup objstore.Store, p *archive.Published, fro
 		s, err = writeStaged(ctx, keys, fsys, dir)
 		s.Place, s.Erased = store.Name(), erased
 		s.IsIncomplete = record.Declined || isArchive || mayLack
-		s.MayUndoErasures = s.Keys > 0 && !isFromSurvivor
+		s.IsFromBackup = s.Keys > 0 && !isFromSurvivor
 		return s, err
 	case !record.IsComplete() && (err == nil || record.Place != ""), err == nil && mayLack && from.Place == "":
 		return Staged{IsIncomplete: true}, nil
