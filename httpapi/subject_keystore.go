@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/checklist"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 )
 
@@ -121,10 +122,23 @@ func (h subjectHandler) recordKeyLoss(c *call) error {
 	if !o.IsDryRun && result != (subject.LossResult{}) {
 		c.logger().Warn("recorded the loss of subject keys", "keys", result.Keys, "whole_store", result.IsWholeStore)
 	}
+	if !o.IsDryRun && result.IsWholeStore {
+		if err := h.endWithholding(ctx); err != nil {
+			return err
+		}
+	}
 	return c.resp.encodeJSON(http.StatusOK, struct {
 		Keys         int  `json:"keys"`
 		IsWholeStore bool `json:"whole_store"`
 	}(result))
+}
+
+// endWithholding serves new values again once the ledger has given up every key that could predate an erasure.
+func (h subjectHandler) endWithholding(ctx context.Context) error {
+	if list := h.backend.Status.Status().Checklist; list == nil || !list.ValuesWithheld {
+		return nil
+	}
+	return h.backend.Member.Recovery.MarkChecklist(ctx, checklist.ErasuresDone)
 }
 
 // sendKeyStore serves GET /v1/admin/keystore/backup. The last line counts the objects, so that a

@@ -31,7 +31,7 @@ func (s *store) newDestroyer(ctx context.Context) destroyer {
 
 // newCheckedDestroyer returns a destroyer that enforces check in place of Options.CheckDestroy.
 func (s *store) newCheckedDestroyer(ctx context.Context, check func() error) destroyer {
-	return destroyer{s, sync.OnceValue(func() error {
+	return destroyer{store: s, permit: sync.OnceValue(func() error {
 		err := s.permitWrite(ctx) // a deletion must not succeed if its tombstone cannot follow
 		if err != nil {
 			return deniedError{err}
