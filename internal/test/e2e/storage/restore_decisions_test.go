@@ -128,7 +128,7 @@ var waysBack = []wayBack{{
 	name: "archive with its key store, which then gets a backup's keys",
 	keep: func(i *incident) { i.publish(); i.backUp() },
 	goBack: func(i *incident) {
-		testkit.NoError(i.T, os.RemoveAll(filepath.Join(i.keyStore, "keys")))
+		testkit.NoError(i.T, os.RemoveAll(filepath.Join(i.keyStore, "subjects")))
 		i.start(i.restore(i.archive))
 		i.retry("subject", "restore", i.backup)
 	},
