@@ -443,12 +443,12 @@ func (r *replayer) endRestrictions(ctx context.Context) error {
 	}
 
 	var firstGap string
-	for _, mark := range []string{checklist.ErasuresDone, accessDone} {
+	for _, mark := range []string{checklist.ErasuresDone, checklist.AccessDone} {
 		switch {
 		case !r.own.Awaited.has(mark):
 		case gaps[mark] != "":
 			firstGap = cmp.Or(firstGap, gaps[mark])
-		case mark == accessDone && len(r.kept) > 0:
+		case mark == checklist.AccessDone && len(r.kept) > 0:
 			// The replay with another admin key makes the mark.
 		default:
 			if _, err := r.client.MarkChecklist(ctx, mark); err != nil {
@@ -476,9 +476,9 @@ func (r *replayer) findGaps(ctx context.Context) (map[string]string, error) {
 
 	// A list that is older than the backup in one respect may lack later decisions of every kind.
 	common := cmp.Or(r.list.findDefect(), erasureGap)
-	gaps := map[string]string{checklist.ErasuresDone: common, accessDone: cmp.Or(common, accessGap)}
+	gaps := map[string]string{checklist.ErasuresDone: common, checklist.AccessDone: cmp.Or(common, accessGap)}
 	if r.list.tail.Revocations != nil {
-		gaps[checklist.ErasuresDone] = gaps[accessDone]
+		gaps[checklist.ErasuresDone] = gaps[checklist.AccessDone]
 	}
 	for _, mark := range r.list.awaited {
 		gaps[mark] = cmp.Or(gaps[mark], "the list is from a ledger that was itself waiting for a replay")

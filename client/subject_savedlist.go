@@ -12,6 +12,7 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/cluster/checklist"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 )
@@ -175,7 +176,7 @@ func (w *listWriter) checkReplaces(old *ErasureList) error {
 	if len(w.lacking) == 0 {
 		// A replay records nothing about an access key that the backup never had, so revocations can stay
 		// missing afterwards.
-		mayLackRevocations := w.first.Awaited.has(accessDone) || w.tail.Revocations == nil
+		mayLackRevocations := w.first.Awaited.has(checklist.AccessDone) || w.tail.Revocations == nil
 		missing := findMissing(old.tail.Revocations, w.tail.Revocations)
 		if !mayLackRevocations || len(missing) == 0 {
 			return nil
@@ -379,5 +380,3 @@ func parseSavedRetention(item json.RawMessage) (SavedRetention, error) {
 	}
 	return saved, access.CheckTenant(saved.Tenant)
 }
-
-const accessDone = "access"

@@ -50,7 +50,7 @@ func (az *authorization) newestKeys() *access.Table {
 // checkOpsOpen calls checkOpen for the ops of cmd. A void of a hold also passes under a closed tenant, because
 // the payer's money would otherwise stay held permanently.
 func (az *authorization) checkOpsOpen(cmd *ledger.Command) error {
-	if cmd.IgnoresErasures {
+	if cmd.IsReconciled {
 		return nil // A reconciled write predates the closing.
 	}
 

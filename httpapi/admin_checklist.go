@@ -32,7 +32,7 @@ func (h adminHandler) markChecklist(c *call) error {
 
 	list := c.backend.Status.Status().Checklist
 	if list == nil {
-		// An embedded ledger keeps no list, and has had no other step.
+		// An embedded ledger that an earlier version has restored has no list, and has had no other step.
 		list = &nodeapi.Checklist{Cause: checklist.Restore, Remaining: []string{}}
 	}
 	return c.resp.encodeJSON(http.StatusOK, list)

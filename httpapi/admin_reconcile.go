@@ -93,7 +93,7 @@ func (h kvHandler) writeReconciled(c *call) error {
 		return err
 	}
 	c.body.unread = false
-	cmd := &ledger.Command{IdempotencyKey: idem, IsBatch: true, IgnoresErasures: true} // its values come from a tail
+	cmd := &ledger.Command{IdempotencyKey: idem, IsBatch: true, IsReconciled: true}
 	c.req.setRequestHash(cmd, nil, body)
 	defer c.usage.expansion.release() // before an error is sent, which the client may be slow to read
 	batch, err := decodeReconciled(&c.usage.expansion, cmd, body, limits)

@@ -300,8 +300,8 @@ func (h kvHandler) completeCommand(c *call, ri *requestInfo, cmd *ledger.Command
 	ri.setSubjectRules(cmd, c.auth.tenant())
 	c.auth.setPrincipal(cmd)
 	cmd.RowMeter = &c.usage.expansion
-	isReconciled := cmd.IgnoresErasures // Its adds keep the commitments to their original requests.
-	cmd.CommitsAdds = cmd.IsBatch && !isReconciled && c.req.wantsCommitments()
+	// The adds of a reconciled write keep the commitments to their original requests.
+	cmd.CommitsAdds = cmd.IsBatch && !cmd.IsReconciled && c.req.wantsCommitments()
 	cmd.IsRerun = len(ri.Header[rerunHeader]) > 0
 	if cmd.Retention, err = h.opt.keyRetention(ri.Header); err != nil {
 		return err

@@ -1161,11 +1161,11 @@ paths:
       operationId: markChecklist
       summary: Declare the original cluster lost, or acknowledge a step after a restore or a recovery
       description: >-
-        Records a `mark` in the steps after a restore or a recovery. A ledger without such steps responds with 409
+        Records a `mark` in the steps after a restore, a recovery or a failover. A ledger without such steps responds with 409
         `membership_conflict`. See docs/reference/backups.md#steps-after-a-restore-or-a-recovery.
       parameters:
         - {name: mark, in: query, required: true, schema: {type: string},
-           description: 'original-lost, or the mark of a step: erasures, accounts, verifier-key or no-backup.'}
+           description: 'original-lost, or the mark of a step: erasures, access, accounts, holds, verifier-key or no-backup.'}
       responses:
         '200':
           description: A quorum has stored the mark.
@@ -3470,15 +3470,16 @@ components:
                            description: Ids of the subjects whose pending erasure by another owner this ledger lacks. Taking the key store withdraws them.}
     Checklist:
       type: object
-      description: The latest restore or recovery, and the steps that remain.
-      required: [cause, time, original_lost, remaining]
+      description: The latest restore, recovery or failover, and the steps that remain.
+      required: [cause, original_lost, remaining]
       properties:
-        cause: {type: string, enum: [restore, recovery]}
-        time: {type: string, format: date-time, description: The first start afterwards.}
+        cause: {type: string, enum: [restore, recovery, failover]}
+        time: {type: string, format: date-time, description: The first start after the latest restore or recovery. Absent if there were only failovers.}
         backup: {type: string, description: The backup that was restored.}
-        original_lost: {type: boolean, description: An operator has declared that the original cluster will never run again.}
-        remaining: {type: array, items: {type: string}, description: 'The steps that are not done, in order: archive, key-store, erasures, accounts, backup, verifier-key.'}
+        original_lost: {type: boolean, description: 'The original cluster will never run again, so this one is no rehearsal.'}
+        remaining: {type: array, items: {type: string}, description: 'The steps that are not done, in order: archive, key-store, erasures, access, accounts, holds, backup, verifier-key.'}
         values_withheld: {type: boolean, description: Reads of values that have a subject fail with 503 until the mark erasures is made.}
+        applications_blocked: {type: boolean, description: 'Readers, writers, provisioners and auditors with prefixes get 503 until the mark access is made.'}
     StoreOwner:
       type: object
       required: [kind, store, owned]

@@ -170,12 +170,12 @@ func (p *statusPage) addHeader(c *call) (err error) {
 	}
 
 	var marks []string
-	// An embedded ledger withholds values without a checklist.
+	// An embedded ledger that an earlier version has restored withholds values without a checklist.
 	if keys := c.backend.Subjects; keys != nil && keys.WithholdsValues() {
 		marks = append(marks, checklist.ErasuresDone)
 	}
-	if steps := c.backend.Status.Status().Checklist; steps != nil && slices.Contains(steps.Remaining, "access") {
-		marks = append(marks, "access")
+	if steps := c.backend.Status.Status().Checklist; steps != nil && slices.Contains(steps.Remaining, checklist.AccessStep) {
+		marks = append(marks, checklist.AccessDone)
 	}
 	if marks == nil {
 		return nil

@@ -101,10 +101,11 @@ func privacyProblem(err error) *problem {
 // findFirstSeqAfterRestore returns the seq from which entries can have been written after the latest
 // restore or recovery. Without such an event, that is the ledger's end.
 func findFirstSeqAfterRestore(b *Backend) (uint64, error) {
-	if restore := b.Status.Status().Checklist; restore != nil {
+	if restore := b.Status.Status().Checklist; restore != nil && !restore.Time.IsZero() {
 		return b.Reads.SeqAtTime(restore.Time.UnixMicro() - 1)
 	}
-	// An embedded ledger keeps no checklist, but its new signing key names the backup's last checkpoint.
+	// An embedded ledger that an earlier version has restored has no checklist, but
+	// its new signing key names the backup's last checkpoint.
 	if signing := b.Tree.Signing(); signing != nil && signing.Restored != "" {
 		change, _, err := sign.ParseChange(signing.Restored)
 		if err != nil {

@@ -23,7 +23,7 @@ type versionRead struct {
 // the caller may have read it. It examines the first size entries, which the ledger must have, and
 // reports whether a later erasure could change the result. Other errors are those of Check.
 func (l *Ledger) CheckErasures(ctx context.Context, w *Command, size uint64) (canChange bool, _ error) {
-	if w.IgnoresErasures {
+	if w.IsReconciled {
 		return false, nil
 	}
 	keys, reads := versionReadsOf(w)

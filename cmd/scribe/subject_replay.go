@@ -62,7 +62,7 @@ func printReplayNotes(w io.Writer, r *client.ReplayResult) {
 	if slices.Contains(r.Marked, checklist.ErasuresDone) {
 		fmt.Fprintln(w, "scribe: erase: the ledger now serves the values that it has withheld since its restore")
 	}
-	if slices.Contains(r.Marked, "access") {
+	if slices.Contains(r.Marked, checklist.AccessDone) {
 		fmt.Fprintln(w, "scribe: erase: the step access is done, so applications no longer wait for a replay")
 	}
 }

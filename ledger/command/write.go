@@ -76,8 +76,9 @@ type Write struct {
 	// ReadSize is the ledger size at which the caller read the versions in its IfMatch conditions,
 	// or 0 if that is unknown. The caller knows of the erasures among those entries.
 	ReadSize uint64
-	// IgnoresErasures indicates that the conditions do not stand for reads of plaintext.
-	IgnoresErasures bool
+	// IsReconciled indicates that the write repeats one that a lost member had accepted. Its conditions
+	// do not stand for reads of plaintext, and it predates any closing or restriction since.
+	IsReconciled bool
 	// CommitsAdds makes the record of each add commit to its request.
 	CommitsAdds bool
 	// IsProven indicates that the caller will wait for a signed checkpoint that covers the write, so the

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/payments/accounts"
 )
 
 // saveInterval limits the reading that a kill can waste.
@@ -59,7 +60,7 @@ func (x *Expirer) Run(ctx context.Context) error {
 	var firstErr error
 	for _, prefix := range prefixes {
 		err := x.runBook(ctx, prefix)
-		if client.Refused(err) {
+		if client.Refused(err) || isPaused(err) {
 			return err
 		}
 		firstErr = cmp.Or(firstErr, err)
@@ -161,5 +162,11 @@ func (x *Expirer) expireOverdue(ctx context.Context, b *bookState) error {
 func isRejection(err error) bool {
 	isOfHold := client.IsCode(err, client.CodeForbidden, client.CodeRuleViolated, client.CodeBoundViolated,
 		client.CodeIntegerOverflow, client.CodeNotAnInteger)
-	return errors.Is(err, client.ErrHoldNotFound) || (isOfHold && !client.Refused(err))
+	return errors.Is(err, client.ErrHoldNotFound) || (isOfHold && !client.Refused(err) && !isPaused(err))
+}
+
+// isPaused reports whether the node lets no hold of any book expire, as after a restore.
+func isPaused(err error) bool {
+	rejection, ok := errors.AsType[*client.Error](err)
+	return ok && rejection.Rule == string(accounts.RuleExpiryPaused)
 }

@@ -8,8 +8,8 @@ import (
 // checkExpiries returns a violation if cmd expires a hold while the ledger may have lost its capture. The
 // void would take the key that the capture needs when it is delivered again.
 func (p *Plan) checkExpiries(cmd *ledger.Command) *accounts.Violation {
-	isReconciled := cmd.IgnoresErasures // Such an expiry was decided while the ledger had every capture.
-	if isReconciled || p.books.Revision() == 0 || !p.PausesHolds() {
+	// A reconciled expiry was decided while the ledger had every capture.
+	if cmd.IsReconciled || p.books.Revision() == 0 || !p.PausesHolds() {
 		return nil
 	}
 

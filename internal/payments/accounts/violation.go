@@ -18,6 +18,7 @@ const (
 	RuleMaximum       Rule = "maximum"        // a credit states its account's maximum
 	RuleHold          Rule = "hold"           // only holds change held amounts, and a closing matches its reservation
 	RuleBookRequired  Rule = "book_required"  // a hold is in a book
+	RuleExpiryPaused  Rule = "expiry_paused"  // no hold expires while captures may be missing
 )
 
 // The rules for declaring, changing or dropping a book.
