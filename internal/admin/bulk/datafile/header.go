@@ -15,6 +15,9 @@ const sampleRows = 100
 // numericName matches numeric text that is common in column names, such as 2026 and 2fa.
 var numericName = regexp.MustCompile(`^((19|20)\d\d|\d\pL+)$`)
 
+// numberedName matches column names such as R1 and top10, whose letters may also be a currency.
+var numberedName = regexp.MustCompile(`^\pL+\d+$`)
+
 // header is the row that names a table's columns. If the file has none, it holds the names from
 // Columns and its line is 0.
 type header struct {
@@ -120,6 +123,17 @@ func (r *reader) isHeaderAssumed() bool {
 	return r.Columns == nil && r.HeaderLine == 0 && r.Key != nil && r.Key.requiredFields() == nil
 }
 
+// resemblesData reports whether a column name is a number or an amount, such as -$49.25 or 3,10 EUR.
+// Taking such a row as the header would lose the first record.
+func resemblesData(name string) bool {
+	if numberedName.MatchString(name) {
+		return false
+	}
+
+	_, amount := cutCurrencyName(name)
+	return isNumber(name) || parsePointNumber(amount) != "" || parseCommaNumber(amount) != ""
+}
+
 // columnNames returns the column names, which may be empty or repeated.
 func (r *reader) columnNames(header row) ([]string, error) {
 	names := slices.Clone(header.cells)
@@ -142,7 +156,7 @@ func (r *reader) columnNames(header row) ([]string, error) {
 		if err := r.checkText([]byte(name)); err != nil {
 			return nil, err
 		}
-		if unconfirmed && isNumber(name) {
+		if unconfirmed && resemblesData(name) {
 			return nil, fmt.Errorf("%s looks like data, not a column name; use --columns if there is no header, otherwise --header-line", quoteExcerpt(name))
 		}
 		if other := seen[name]; other > 0 && name != "" && (r.Columns != nil || r.Key == nil) {

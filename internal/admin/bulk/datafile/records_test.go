@@ -131,6 +131,25 @@ func TestReadValidFiles(t *testing.T) {
 	}
 }
 
+func TestAmountIsNoColumnName(t *testing.T) {
+	read := func(cell string) error {
+		_, _, err := readCase{text: `Books,"` + cell + `"` + "\nCoffee,3\nBread,2\n", key: "{#}"}.read(t)
+		return err
+	}
+
+	for _, amount := range []string{"-49.25", "-$49.25", "$-49.25", "£49", "-49,25 €", "(49.25)", "($1,049.25)", "49.25-", "−49.25",
+		"EUR 49.25", "USD49.25", "49,25 kr", "R$ 1.049,25", "500円"} {
+		if err := read(amount); err == nil || !strings.Contains(err.Error(), "looks like data") {
+			t.Errorf("%s: %v", amount, err)
+		}
+	}
+	for _, name := range []string{"Amount ($)", "$", "EUR", "Q1", "R2", "top10", "2fa", "Price in 2026", "2026-01"} {
+		if err := read(name); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
 func TestReadRejectsInvalidFiles(t *testing.T) {
 	for _, f := range []readCase{
 		{text: encoded(t, charmap.Windows1252, clean), wantMessage: `line 2: "Zo\xeb" is not UTF-8`},
