@@ -136,7 +136,8 @@ The next audit reads only new entries, also after a violation. Keep the file and
 the folder FILE.catalog where the ledger's operator cannot change them. --all
 rereads everything. It clears the violations in a copy that was repaired, and
 those about an answer or an extract that it proves true. Other commands can use
-the same file, but they wait while an audit runs.
+the same file, but they wait while an audit runs. Without --state, an audit of a
+server checks and updates the checkpoint that scribe verify remembers.
 
 --answers checks the signed answers that clients have kept with --answer-log.
 False ones are copied to FILE.lies, which anyone can pass to --answers. If a log

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -29,6 +30,10 @@ type auditFlags struct {
 	sourceKeys string // verifier keys taken from the source because none was given
 }
 
+// usesKnownLedgers reports whether the audit shares the checkpoint that scribe verify remembers. An
+// archive or a data directory does not, because it may be behind that checkpoint.
+func (f *auditFlags) usesKnownLedgers() bool { return f.state == "" && f.bucket == "" && f.dir == "" }
+
 // auditCmd implements scribe audit.
 type auditCmd struct {
 	env  *environment
@@ -36,6 +41,7 @@ type auditCmd struct {
 	out  *printer
 	exit *exitPolicy
 
+	cmd      *cobra.Command
 	flags    auditFlags
 	cosigner cosigner
 }
@@ -57,7 +63,8 @@ verifier key and the results of earlier audits. It checks that:
 Each violation is reported with its segment, file, block, entry and key.
 
 Without --verifier-key, the ledger's key is trusted on first use. With --state,
-the next audit reads only new entries.
+the next audit reads only new entries. Without it, an audit of a server checks
+and updates the checkpoint that scribe trust shows.
 
 The ledger is read from --endpoint, from its archive with --bucket URL, or with
 --data-dir DIR from the data directory of a stopped node or a copy of one.
@@ -74,6 +81,7 @@ be completed, 2 for a usage error.`,
   scribe audit --data-dir /backup/scribe-data --verifier-key ledger.pub`,
 		Args: cobra.NoArgs,
 	}
+	ac.cmd = cmd
 	referToTopics(cmd, auditingTopic, archivesTopic)
 	f := cmd.Flags()
 	f.StringVar(&ac.flags.bucket, "bucket", "", bucketHelp)
@@ -182,9 +190,18 @@ func (ac *auditCmd) finishAudit(source, known, shown string, r *audit.Report) er
 	}
 	if !r.Clean() {
 		return &statusError{exitCorrupt,
-			fmt.Sprintf("%s in %s", humanize.Count(len(r.Findings), "violation", "violations"), source)}
+			fmt.Sprintf("%s in %s%s", humanize.Count(len(r.Findings), "violation", "violations"), source, ac.historyHint(r))}
 	}
 	return cmp.Or(ac.lagError(source, r), answerLogError(r))
+}
+
+// historyHint says where the earlier checkpoint of a finding comes from, unless the user has named its file.
+func (ac *auditCmd) historyHint(r *audit.Report) string {
+	isOfHistory := func(f audit.Finding) bool { return f.Kind == audit.KindHistory }
+	if ac.flags.usesKnownLedgers() && slices.ContainsFunc(r.Findings, isOfHistory) {
+		return "; scribe trust shows the remembered checkpoint, and scribe trust forget accepts the change"
+	}
+	return ""
 }
 
 // answerLogError returns an error if an answer log could not be checked in full.

@@ -25,13 +25,15 @@ type persistentAuditor struct {
 	saved    []byte          // the state that this audit last read or wrote
 	savedPin tlog.Checkpoint // the newest pin that the file is known to have had
 
+	recall func(ctx context.Context, keys []string) (*rememberedLedger, error)
+
 	sources trust.Sources
 	given   trust.Given // the keys of sources that are in use
 	reread  trust.Given // the result of the last rereadKeys, which may not be in use
 }
 
 func (ac *auditCmd) newPersistentAuditor(state *audit.State, sources trust.Sources, opts audit.Options) *persistentAuditor {
-	k := &persistentAuditor{flags: &ac.flags, cosigner: ac.cosigner, opts: opts, sources: sources}
+	k := &persistentAuditor{flags: &ac.flags, cosigner: ac.cosigner, opts: opts, recall: ac.recallLedger, sources: sources}
 	k.given.Keys = sources.Keys()
 	k.opts.Reread = k.rereadKeys
 	if ac.flags.state != "" {
@@ -99,6 +101,10 @@ func (k *persistentAuditor) keepRereadKeys(trusted trust.Keys) {
 
 // auditStep runs one audit. known is the previously accepted checkpoint.
 func (k *persistentAuditor) auditStep(ctx context.Context, from auditSource) (known string, r *audit.Report, err error) {
+	if k.flags.usesKnownLedgers() {
+		return k.auditKnownLedger(ctx, from)
+	}
+
 	if k.flags.state != "" {
 		lock, err := trust.Lock(ctx, k.flags.state)
 		if err != nil {
@@ -109,6 +115,34 @@ func (k *persistentAuditor) auditStep(ctx context.Context, from auditSource) (kn
 			return "", nil, err
 		}
 	}
+	return k.auditFromState(ctx, from)
+}
+
+// auditKnownLedger is auditStep for a server, without a state file.
+func (k *persistentAuditor) auditKnownLedger(ctx context.Context, from auditSource) (known string, r *audit.Report, err error) {
+	remembered, err := k.recall(ctx, k.sources.Reread().Keys())
+	if err != nil {
+		return "", nil, err
+	}
+	defer remembered.close()
+
+	// The first audit starts from the remembered checkpoint, so that a fork is one of its findings.
+	if k.State().Pin.Origin == "" {
+		if err := k.Close(); err != nil {
+			return "", nil, err
+		}
+		k.Auditor = audit.New(remembered.initialState(), k.opts)
+	}
+
+	known, r, err = k.auditFromState(ctx, from)
+	if err != nil || !r.Clean() || r.Behind {
+		return known, r, err
+	}
+	return known, r, remembered.update(ctx, r.Note)
+}
+
+// auditFromState is auditStep once the auditor's state is up to date.
+func (k *persistentAuditor) auditFromState(ctx context.Context, from auditSource) (known string, r *audit.Report, err error) {
 	state := k.State()
 	known = state.Pin.Note
 	k.given = k.given.WithSigners(state.Keys, state.Pin)

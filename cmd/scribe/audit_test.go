@@ -101,6 +101,52 @@ func TestAudit(t *testing.T) {
 	}
 }
 
+// TestAuditSharesTheRememberedCheckpoint checks audits without a state file against scribe verify.
+func TestAuditSharesTheRememberedCheckpoint(t *testing.T) {
+	for name, hasKey := range map[string]bool{"with a key": true, "without a key": false} {
+		t.Run(name, func(t *testing.T) {
+			l, c := newAuditCLI(t)
+			audit := []string{"audit"}
+			if hasKey {
+				audit = append(audit, "--verifier-key", l.key.Verifier())
+			}
+
+			c.expect(exitOK, "", "verify", "a")
+			l.size = 9
+			c.expect(exitOK, "", audit...)
+			if out := c.mustRun("trust"); !strings.Contains(out, "9 entries") {
+				t.Errorf("the audit has not updated the checkpoint: %q", out)
+			}
+
+			l.size, l.salt = 12, "!"
+			out := c.expect(exitCorrupt, "scribe trust forget", audit...)
+			if !strings.Contains(out, "DOES NOT HOLD  history") || strings.Count(out, "— ledger.test") != 2 {
+				t.Errorf("the report of a fork is %q", out)
+			}
+			c.expect(exitOK, "", append(audit, "--state", filepath.Join(t.TempDir(), "ledger.audit"))...)
+
+			// The fork has not replaced the remembered checkpoint.
+			l.salt = ""
+			c.expect(exitOK, "", audit...)
+
+			l.size, l.salt = 15, "!"
+			c.mustRun("trust", "forget", "--all")
+			c.expect(exitOK, "", audit...)
+			l.salt = ""
+			c.expect(exitCorrupt, "scribe trust forget", "verify", "a", "--verifier-key", l.key.Verifier())
+		})
+	}
+}
+
+func TestAuditRejectsAnotherLedgerAtAKnownAddress(t *testing.T) {
+	l, c := newAuditCLI(t)
+	c.expect(exitOK, "", "audit")
+
+	l.key = otherKey(t, "other.test")
+	c.expect(exitFailure, "is not the one seen before", "audit")
+	c.expect(exitOK, "", "audit", "--verifier-key", l.key.Verifier())
+}
+
 // TestAuditKey checks that only the given verifier key is trusted.
 func TestAuditKey(t *testing.T) {
 	l, c := newAuditCLI(t)
