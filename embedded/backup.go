@@ -25,8 +25,10 @@ type BackupOptions struct {
 	Recheck        bool          // also verify what the backup already has, and replace corrupt objects
 	PruneAfter     time.Duration // if positive, delete the objects that were superseded this long ago
 	// TakeOver makes this ledger the backup's only owner. A restored ledger needs it once to
-	// continue its backup. It discards the entries that only another ledger has backed up.
+	// continue its backup. It fails if the backup has entries that this ledger lacks.
 	TakeOver bool
+	// DiscardFormer lets TakeOver delete those entries.
+	DiscardFormer bool
 }
 
 // BackupInfo describes a backup that was taken or restored.
@@ -48,6 +50,9 @@ func Backup(ctx context.Context, c *client.Client, dest string, opts BackupOptio
 	if opts.NoSubjectKeys && opts.SubjectKeysDir != "" {
 		return info, errors.New("NoSubjectKeys and SubjectKeysDir exclude each other")
 	}
+	if opts.DiscardFormer && !opts.TakeOver {
+		return info, errors.New("DiscardFormer requires TakeOver")
+	}
 	store, err := openFolder(ctx, dest, false)
 	if err != nil {
 		return info, err
@@ -56,7 +61,7 @@ func Backup(ctx context.Context, c *client.Client, dest string, opts BackupOptio
 	if keys.Place, err = folderURL(opts.SubjectKeysDir); err != nil {
 		return info, err
 	}
-	r, err := backup.Take(ctx, store, backup.Options{Client: c, Keys: keys, TakeOver: opts.TakeOver,
+	r, err := backup.Take(ctx, store, backup.Options{Client: c, Keys: keys, TakeOver: opts.TakeOver, DiscardFormer: opts.DiscardFormer,
 		Recheck: opts.Recheck, PruneAfter: opts.PruneAfter, Warn: func(text string) { info.Warnings = append(info.Warnings, text) }})
 	if r != nil {
 		info.Entries, info.Root = r.Checkpoint.Size, r.Checkpoint.Root.String()
@@ -67,6 +72,9 @@ func Backup(ctx context.Context, c *client.Client, dest string, opts BackupOptio
 	switch {
 	case errors.As(err, new(*backup.HistoryError)):
 		return info, fmt.Errorf("%w; if this ledger should be the backup's only owner, set BackupOptions.TakeOver", err)
+	case errors.As(err, new(*backup.DiscardError)):
+		return info, fmt.Errorf("%w; to keep them, restore that backup or back up to a new directory; "+
+			"to delete them, set BackupOptions.DiscardFormer", err)
 	case errors.Is(err, backup.ErrNoDeletion):
 		return info, fmt.Errorf("%w; set BackupOptions.SubjectKeysDir or NoSubjectKeys", err)
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/storage/readonly"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 	"github.com/scribe-ledger/scribe/ledger/prove"
+	"github.com/scribe-ledger/scribe/tier/objstore"
 )
 
 // A backupSite is a ledger with a master key, and the location of its backup.
@@ -276,6 +277,33 @@ func TestBackupKeysInAnotherPlace(t *testing.T) {
 	}
 }
 
+func TestBackupDoesNotNest(t *testing.T) {
+	s := newBackupSite(t)
+	s.write("ada")
+	keyStore, link := filepath.Join(s.dir, "subject-keys"), filepath.Join(t.TempDir(), "link")
+	testkit.NoError(t, os.Symlink(keyStore, link))
+
+	for _, dest := range []string{filepath.Join(keyStore, "backup"), filepath.Join(link, "backup"), s.dir} {
+		_, err := Backup(t.Context(), s.Client, dest, BackupOptions{})
+		wantError(t, err, "overlaps another store")
+		if _, err := os.Stat(filepath.Join(dest, objstore.OwnerName)); !errors.Is(err, fs.ErrNotExist) {
+			t.Errorf("the refused backup has claimed %s: %v", dest, err)
+		}
+	}
+	s.wantBackupError(BackupOptions{SubjectKeysDir: filepath.Join(link, "copy")}, "is the key store")
+	s.wantBackupError(BackupOptions{SubjectKeysDir: filepath.Join(s.dest, "keys")}, "overlaps the backup")
+	s.wantBackupError(BackupOptions{SubjectKeysDir: filepath.Dir(s.dest)}, "overlaps the backup")
+
+	s.backUp(BackupOptions{SubjectKeysDir: s.keysDir()})
+	s.backUp(BackupOptions{SubjectKeysDir: s.dest + "-keys"})
+
+	// A backup that exists keeps working wherever it is.
+	nested := filepath.Join(keyStore, "earlier")
+	testkit.NoError(t, os.Rename(s.dest, nested))
+	s.dest = nested
+	s.backUp(BackupOptions{})
+}
+
 func TestBackupChangesOwner(t *testing.T) {
 	s := newBackupSite(t)
 	s.write("ada", "bob")
@@ -291,7 +319,14 @@ func TestBackupChangesOwner(t *testing.T) {
 
 	s.write("zoe")
 	s.wantBackupError(BackupOptions{}, "TakeOver")
-	back := s.backUp(BackupOptions{TakeOver: true})
+	s.wantBackupError(BackupOptions{DiscardFormer: true}, "requires TakeOver")
+	s.wantBackupError(BackupOptions{TakeOver: true}, fmt.Sprintf("would delete %d entries", taken.Entries-shared))
+	s.wantBackupError(BackupOptions{TakeOver: true}, "set BackupOptions.DiscardFormer")
+	s.restore("bob", "eve")
+	r.wantKeyFiles(r.keysDir(), 2)
+	taken = r.backUp(BackupOptions{}) // The refusal has not changed the owner.
+
+	back := s.backUp(BackupOptions{TakeOver: true, DiscardFormer: true})
 	if want := fmt.Sprintf("deletes %d entries", taken.Entries-shared); taken.Warnings != nil || len(back.Warnings) != 1 || !strings.Contains(back.Warnings[0], want) {
 		t.Errorf("the take-overs warn %q and %q, want nothing and %q", taken.Warnings, back.Warnings, want)
 	}

@@ -88,7 +88,7 @@ func TestArchiveReadersBesideATakeOver(t *testing.T) {
 	l := startLiveLedger(t, time.Hour)
 	store := &recordingStore{Store: namedStore{objstore.NewMem(objstore.MemOptions{Now: time.Now}), "backup"}, t: t}
 	take := func(c *client.Client, isTakeOver bool) {
-		_, err := backup.Take(t.Context(), store, backup.Options{Client: c, TakeOver: isTakeOver})
+		_, err := backup.Take(t.Context(), store, backup.Options{Client: c, TakeOver: isTakeOver, DiscardFormer: isTakeOver})
 		testkit.NoError(t, err)
 	}
 	take(l.Client, false)

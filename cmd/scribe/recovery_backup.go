@@ -66,7 +66,9 @@ or no member can sign the checkpoint, the entries are still backed up, and the
 exit status is 1.
 
 DEST belongs to one cluster, and passes to its successor after a failover. Any
-other cluster, such as a restored one, needs one run with --take-over.` + backupNote,
+other cluster, such as a restored one, needs one run with --take-over. That run
+fails if DEST has entries that this ledger lacks, unless --discard-former confirms
+that they are deleted.` + backupNote,
 		Example: `  scribe backup ./backup
   scribe backup ./backup --recheck --prune-after 24h`,
 		Args: cobra.ExactArgs(1),
@@ -77,8 +79,8 @@ other cluster, such as a restored one, needs one run with --take-over.` + backup
 	cmd.Flags().BoolVar(&bc.opts.Recheck, "recheck", false, "also verify what is already in DEST, and replace corrupt objects other than tiles")
 	cmd.Flags().DurationVar(&bc.opts.PruneAfter, "prune-after", 0,
 		"delete segments and manifests in DEST that were superseded this long ago (default never)")
-	cmd.Flags().BoolVar(&bc.opts.TakeOver, "take-over", false,
-		"make this cluster the only owner of DEST, and discard what another history has published there")
+	cmd.Flags().BoolVar(&bc.opts.TakeOver, "take-over", false, "make this cluster the only owner of DEST")
+	cmd.Flags().BoolVar(&bc.opts.DiscardFormer, "discard-former", false, "with --take-over, delete the entries that only DEST has")
 	bc.keys.addFlags(cmd, "subject-keys-to", "keep the subject keys at `URL` from now on, instead of in DEST", "take this backup without the subject keys")
 	return run.withClient(cmd, bc.run)
 }
@@ -86,6 +88,9 @@ other cluster, such as a restored one, needs one run with --take-over.` + backup
 func (bc *backupCmd) run(ctx context.Context, c *client.Client, args []string) error {
 	if bc.cmd.Flags().Changed("prune-after") && bc.opts.PruneAfter <= 0 {
 		return &usageError{"--prune-after must be a positive duration, such as 24h"}
+	}
+	if bc.opts.DiscardFormer && !bc.opts.TakeOver {
+		return &usageError{"--discard-former requires --take-over"}
 	}
 	keys, err := bc.keys.destination()
 	if err != nil {
@@ -165,7 +170,9 @@ func backupError(err error) error {
 		return errors.New("interrupted; run the command again to resume")
 	case errors.As(err, new(*backup.HistoryError)):
 		return fmt.Errorf("%w; back up to a new location, or, if this cluster should be the only one that backs up there, run the command "+
-			"once with --take-over; that deletes any entries that only the backup has, so first compare it with this ledger (scribe fsck --bucket)", err)
+			"once with --take-over", err)
+	case errors.As(err, new(*backup.DiscardError)):
+		return fmt.Errorf("%w; to keep them, restore that backup or back up to a new location; to delete them, add --discard-former", err)
 	case errors.Is(err, backup.ErrNoDeletion):
 		return fmt.Errorf("%w; give the keys another place with --subject-keys-to, or decline them with --no-subject-keys", err)
 	case errors.Is(err, keybackup.ErrUnavailable) && isTemporary:

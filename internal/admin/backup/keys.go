@@ -121,7 +121,7 @@ func (k *keyBackup) leaveOut(err error) error {
 func (k *keyBackup) checkPlace(ctx context.Context) error {
 	if k.next.Place != "" {
 		for _, name := range []string{objstore.LedgerName, objstore.LatestName} {
-			if _, err := k.copy.Store().Head(ctx, name); err == nil || k.copy.Store().Name() == k.backup.Name() {
+			if _, err := k.copy.Store().Head(ctx, name); err == nil {
 				return fmt.Errorf("%s is the location of a backup or an archive; give the subject keys a location of their own", k.copy.Store().Name())
 			}
 		}

@@ -138,8 +138,8 @@ func (o overlap) run(t *testing.T, shared, foreign objstore.Store, firstPoint st
 
 	for _, secondPoint := range pausePoints {
 		store := cloneStore(t, before)
-		finishFirst := startPaused(t, store, backup.Options{Client: c, TakeOver: o.isFirstTakeOver}, firstPoint)
-		finishSecond := startPaused(t, store, backup.Options{Client: c, TakeOver: o.isSecondTakeOver}, secondPoint)
+		finishFirst := startPaused(t, store, backup.Options{Client: c, TakeOver: o.isFirstTakeOver, DiscardFormer: o.isForeign}, firstPoint)
+		finishSecond := startPaused(t, store, backup.Options{Client: c, TakeOver: o.isSecondTakeOver, DiscardFormer: o.isForeign}, secondPoint)
 
 		first, firstErr := finishFirst()
 		second, secondErr := finishSecond()

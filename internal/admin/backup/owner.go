@@ -30,6 +30,9 @@ func (t *backupRun) claimStores(ctx context.Context, from *sourceInfo, hasKeys b
 		}
 		from.Cluster = status.ClusterID
 	}
+	if err := t.checkNewLocations(from); err != nil {
+		return err
+	}
 	stores := []objstore.Store{t.store}
 	if hasKeys {
 		if err := t.keys.checkPlace(ctx); err != nil {
@@ -45,7 +48,7 @@ func (t *backupRun) claimStores(ctx context.Context, from *sourceInfo, hasKeys b
 		}
 		// The record of a place that the backup already uses may have been lost.
 		if isKnown := (i == 0 && t.before != nil) || (i > 0 && t.keys.was.Format != 0 && t.keys.was.Place == t.keys.next.Place); !isKnown {
-			if err := claims[i].rejectUnrecordedUse(ctx, from); err != nil {
+			if err := claims[i].rejectUnrecordedKeyStore(ctx); err != nil {
 				return err
 			}
 		}
@@ -105,35 +108,32 @@ func readClaim(ctx context.Context, store objstore.Store, takeOver bool) (c clai
 	case vfs.IsCorrupt(err), errors.Is(err, ownership.ErrNoRecord):
 		return c, nil
 	case err == nil && c.was.Kind != ownership.Backup:
-		return c, otherUseError(store, c.was.Kind, c.was.Cluster)
+		return c, otherUseError(store.Name(), c.was.Kind, c.was.Cluster)
 	}
 	return c, err
 }
 
-func otherUseError(store objstore.Store, kind ownership.Kind, cluster string) error {
+func otherUseError(store string, kind ownership.Kind, cluster string) error {
 	noun := kind.Noun()
 	if kind == ownership.Archive {
 		noun = "cold tier"
 	}
-	return fmt.Errorf("%s is the %s of cluster %.64s, or a copy of it; use a separate location for the backup", store.Name(), noun, cluster)
+	return fmt.Errorf("%s is the %s of cluster %.64s, or a copy of it; use a separate location for the backup", store, noun, cluster)
 }
 
-// rejectUnrecordedUse returns an error if a store without an owner record is a cold tier or a key store.
-// Those get their record after the cluster's first start, and only from feature level 6 on.
-func (c *claim) rejectUnrecordedUse(ctx context.Context, from *sourceInfo) error {
+// rejectUnrecordedKeyStore returns an error if a store without an owner record is a key store. A key
+// store gets its record after the cluster's first start, and only from feature level 6 on.
+func (c *claim) rejectUnrecordedKeyStore(ctx context.Context) error {
 	if c.was.Cluster != "" {
 		return nil
 	}
+
 	page, err := c.store.List(ctx, "keyring/", "", 1)
-	switch name := absoluteName(c.store.Name()); {
-	case err != nil:
+	if err != nil {
 		return err
-	case len(page.Objects) > 0:
+	}
+	if len(page.Objects) > 0 {
 		return fmt.Errorf("%s is a key store; use a separate location for the backup", c.store.Name())
-	case name == from.KeyStore:
-		return otherUseError(c.store, ownership.Keys, from.Cluster)
-	case name == from.Archive:
-		return otherUseError(c.store, ownership.Archive, from.Cluster)
 	}
 	return nil
 }

@@ -14,6 +14,19 @@ import (
 
 var errCannotDelete = errors.New("cannot be discarded")
 
+// A DiscardError reports the entries that a take-over would delete. Options.DiscardFormer overrides it.
+type DiscardError struct {
+	Store   string
+	Entries uint64
+	From    uint64 // the seq of the first one
+}
+
+func (e *DiscardError) Error() string { return "the take-over would delete " + e.describeEntries() }
+
+func (e *DiscardError) describeEntries() string {
+	return fmt.Sprintf("%s from %s, from seq %d on, which this ledger lacks", humanize.Count(int(e.Entries), "entry", "entries"), e.Store, e.From)
+}
+
 // planRewind decides whether a take-over discards anything. It returns an error if the store cannot
 // delete what the take-over must discard.
 func (t *backupRun) planRewind(ctx context.Context, p archive.Publication) error {
@@ -112,23 +125,35 @@ func historyOf(p archive.Publication) archive.History {
 	return h
 }
 
-// announceRewind reports the number of the backup's entries that a take-over will discard.
-func (t *backupRun) announceRewind(ctx context.Context, p archive.Publication) error {
-	return t.retry.Do(ctx, func(ctx context.Context) error {
-		now, err := archive.ReadLatest(ctx, t.store)
-		if errors.Is(err, archive.ErrNothingPublished) {
-			return nil
-		} else if err != nil {
-			return err
-		}
-		shared, err := archive.CountShared(ctx, t.store, now, p.Tree)
-		if err == nil && now.TreeSize-shared > t.result.Discarded {
-			t.result.Discarded = now.TreeSize - shared
-			t.Warn(fmt.Sprintf("the take-over deletes %s from %s, from seq %d on, which this ledger lacks",
-				humanize.Count(int(t.result.Discarded), "entry", "entries"), t.store.Name(), shared))
-		}
+// checkDiscard returns a *DiscardError if publishing p deletes entries without Options.DiscardFormer.
+// With that option, it announces their number.
+func (t *backupRun) checkDiscard(ctx context.Context, p archive.Publication) error {
+	now, err := archive.ReadLatest(ctx, t.store)
+	switch {
+	case errors.Is(err, archive.ErrNothingPublished):
+		return nil
+	case err != nil:
 		return err
-	})
+	case now.Version != t.publishedVersion():
+		// Another backup may have published this ledger's own newer entries, which are no loss.
+		return archive.ErrOvertaken
+	}
+
+	shared, err := archive.CountShared(ctx, t.store, now, p.Tree)
+	if err != nil {
+		return err
+	}
+
+	loss := &DiscardError{Store: t.store.Name(), Entries: now.TreeSize - shared, From: shared}
+	if loss.Entries > 0 && !t.DiscardFormer {
+		return loss
+	}
+	// An earlier snapshot of this run may have announced them.
+	if loss.Entries > t.result.Discarded {
+		t.result.Discarded = loss.Entries
+		t.Warn("the take-over deletes " + loss.describeEntries())
+	}
+	return nil
 }
 
 // replaceHistory publishes p, and only then discards the other history, so that an interruption leaves

@@ -90,7 +90,7 @@ func TestInterruptedTakeOverLeavesABackup(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			take := func(store objstore.Store, c *client.Client, isTakeOver bool) (*backup.Result, error) {
-				return backup.Take(t.Context(), store, backup.Options{Client: c, TakeOver: isTakeOver})
+				return backup.Take(t.Context(), store, backup.Options{Client: c, TakeOver: isTakeOver, DiscardFormer: isTakeOver})
 			}
 			// grow writes entries until a backup has the given size.
 			grow := func(s *nodetest.Server, size uint64) {

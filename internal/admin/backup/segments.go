@@ -29,7 +29,7 @@ func (t *backupRun) scanStore(ctx context.Context) (err error) {
 		return err
 	}
 	if t.before != nil && t.before.Owner.Cluster != "" {
-		return otherUseError(t.store, ownership.Archive, t.before.Owner.Cluster)
+		return otherUseError(t.store.Name(), ownership.Archive, t.before.Owner.Cluster)
 	}
 	t.hasUnfinishedRewind, err = archive.HasUnfinishedRewind(ctx, t.store)
 	if err != nil {

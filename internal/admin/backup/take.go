@@ -34,8 +34,10 @@ var ErrEmpty = errors.New("the ledger has no entries yet, so there is nothing to
 type Options struct {
 	Client *client.Client // of the ledger; required
 	Keys   KeyOptions
-	// TakeOver makes the ledger's cluster the owner, even if the backup has another owner or history.
+	// TakeOver makes the ledger's cluster the owner, even if the backup has another owner.
 	TakeOver bool
+	// DiscardFormer lets a take-over delete the backup's entries that the ledger lacks.
+	DiscardFormer bool
 	// PruneAfter, if positive, deletes the objects that have been superseded for that long.
 	PruneAfter time.Duration
 	// Scratch creates a temporary file, for the tree's hashes and for each segment in turn. The
@@ -58,7 +60,7 @@ type Result struct {
 	Copied             int   // segments copied from the ledger
 	Bytes              int64 // their total size
 	PrunedBytes        int64
-	Discarded          uint64     // entries of another history, by Options.TakeOver
+	Discarded          uint64     // entries of another history, by Options.DiscardFormer
 	Keys               *KeyResult // nil if the ledger has no subjects
 	// KeptUntil is the end of the wait in which the backup keeps a former owner's data, or zero.
 	KeptUntil time.Time
@@ -88,9 +90,9 @@ type backupRun struct {
 }
 
 // Take updates the backup in store to include every write acknowledged before the call. After an
-// error, another call reuses the segments already copied. It returns ErrEmpty or an error from
-// archive.Read, archive.Publish or the node. If it has published the entries, but the subject keys are
-// not up to date or the checkpoint is unsigned, it returns both a Result and an error.
+// error, another call reuses the segments already copied. It returns ErrEmpty, a *DiscardError, or
+// an error from archive.Read, archive.Publish or the node. If it has published the entries, but the
+// subject keys are not up to date or the checkpoint is unsigned, it returns both a Result and an error.
 func Take(ctx context.Context, store objstore.Store, opts Options) (*Result, error) {
 	if opts.Scratch == nil {
 		opts.Scratch = NewScratch
@@ -254,7 +256,7 @@ func (t *backupRun) takeSnapshot(ctx context.Context) error {
 		return err
 	}
 	if t.TakeOver {
-		if err := t.announceRewind(ctx, p); err != nil {
+		if err := t.retry.Do(ctx, func(ctx context.Context) error { return t.checkDiscard(ctx, p) }); err != nil {
 			return err
 		}
 	}

@@ -89,10 +89,6 @@ func (c Cluster) check() error {
 	if err := certs.CheckLedgerName(c.Name); err != nil {
 		return err
 	}
-	if overlaps(c.Stores.Keys, c.Stores.Archive) {
-		return fmt.Errorf("the key store overlaps the archive, %s, whose copies would keep erased keys; choose another with --key-store",
-			c.Stores.Archive.Place())
-	}
 	return checkDistinct(c.Nodes)
 }
 

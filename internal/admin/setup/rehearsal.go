@@ -104,7 +104,7 @@ func (r Rehearsal) chooseStores(production Stores, backup config.Tier) (Stores, 
 	// The user deletes the rehearsal's stores afterwards, with everything inside them.
 	for _, own := range []config.Tier{archive, keys} {
 		for _, other := range []config.Tier{production.Archive, production.Keys, backup} {
-			if overlaps(own, other) {
+			if own.Overlaps(other) {
 				return Stores{}, fmt.Errorf("the rehearsal's store %s overlaps %s; choose another with --archive or --key-store",
 					own.Place(), other.Place())
 			}

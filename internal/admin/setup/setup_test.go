@@ -177,7 +177,7 @@ func TestLinkedFolderStores(t *testing.T) {
 	}
 
 	for _, keys := range []string{"/to-archive", "/to-archive/not/yet"} {
-		wantRefusal(t, parent, "overlaps the archive", func() error { return write(shared + keys) })
+		wantRefusal(t, parent, "overlaps the cold tier", func() error { return write(shared + keys) })
 	}
 	testkit.NoError(t, write(shared+"/to-keys"))
 

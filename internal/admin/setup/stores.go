@@ -59,29 +59,6 @@ func locate(base config.Tier, url string) (config.Tier, error) {
 	return store, nil
 }
 
-// overlaps is like config.Tier.Overlaps, but also follows this machine's symbolic links.
-func overlaps(a, b config.Tier) bool {
-	if a.Overlaps(b) {
-		return true
-	}
-
-	a.Dir, b.Dir = resolveLinks(a.Dir), resolveLinks(b.Dir)
-	return a.Overlaps(b)
-}
-
-// resolveLinks follows the symbolic links in the part of dir that exists.
-func resolveLinks(dir string) string {
-	if resolved, err := filepath.EvalSymlinks(dir); err == nil {
-		return resolved
-	}
-
-	parent := filepath.Dir(filepath.Clean(dir))
-	if parent == dir {
-		return dir
-	}
-	return filepath.Join(resolveLinks(parent), filepath.Base(dir))
-}
-
 // A StoreError indicates that a store could not be reached or used. With other credentials, or from
 // another machine, it might work.
 type StoreError struct {

@@ -3,7 +3,6 @@ package config
 import (
 	"fmt"
 	"path"
-	"path/filepath"
 	"strings"
 
 	"github.com/scribe-ledger/scribe/tier/objstore"
@@ -59,20 +58,6 @@ func (t Tier) Place() string {
 		return "dir:" + path.Clean(t.Dir)
 	}
 	return t.Backend
-}
-
-// Overlaps reports whether one of the two stores contains the other.
-func (t Tier) Overlaps(other Tier) bool {
-	if t.Backend != other.Backend || (t.Backend == "s3" && t.S3.Endpoint != other.S3.Endpoint) {
-		return false
-	}
-	place := func(t Tier) string {
-		if abs, err := filepath.Abs(t.Dir); err == nil {
-			t.Dir = filepath.ToSlash(abs)
-		}
-		return strings.TrimSuffix(t.Place(), "/") + "/"
-	}
-	return strings.HasPrefix(place(t), place(other)) || strings.HasPrefix(place(other), place(t))
 }
 
 // checkBucket applies the object store's naming rules to the bucket and prefix, whether they were

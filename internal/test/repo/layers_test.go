@@ -116,7 +116,7 @@ var layers = []map[string]string{
 		"internal/cluster/clock":      "merkle sign wire",
 		"internal/security/subject":   "access erasure merkle objstore plaintext quota stepwise timeline vfs watchdog wire",
 		"internal/security/retention": "access erasure",
-		"internal/server/config":      "bootstrap objstore plaintext sign",
+		"internal/server/config":      "bootstrap objstore plaintext sign watchdog",
 		"ledger/command":              "access checklist erasure index integer manifest merkle sign tlog wire",
 		"tier/archive":                "keyindex manifest merkle objstore sign tlog vfs wire",
 		"tier/objstore/s3store":       "backoff dial objstore",
@@ -186,8 +186,8 @@ var layers = []map[string]string{
 	},
 	{
 		"internal/server/gateway": "calljson client erasure httpapi httpserver humanize logflow position tlog transfer",
-		"internal/admin/backup": `archive checklist client dial erasure humanize identity keybackup ledger manifest merkle node objstore
-			ownership readonly segfile sign subject system tier tlog vfs`,
+		"internal/admin/backup": `archive checklist client config dial erasure humanize identity keybackup ledger manifest merkle node
+			objstore ownership readonly segfile sign subject system tier tlog vfs`,
 	},
 	{
 		"internal/admin/doctor": `bootstrap certs checklist client condition config diag dial fsck humanize
@@ -307,6 +307,7 @@ func TestFileAccessGoesThroughVFS(t *testing.T) {
 		"internal/cluster/discovery/finder_udp.go", "internal/cluster/discovery/sockopt_unix.go",
 		"embedded/open.go",                     // reads the memory limit
 		"internal/server/config/readfile.go",   // the configuration may be a pipe
+		"internal/server/config/overlap.go",    // follows the symbolic links to the stores
 		"internal/server/wiring/signing.go",    // corrects the mode of the key file
 		"internal/security/masterkey",          // reads a file, which may be a pipe, or runs a command
 		"internal/security/trust/hashes.go",    // a client's hints, which several processes append to

@@ -140,7 +140,11 @@ func TestDisasterPageResetsCheck(t *testing.T) {
 	s.Stop()
 	s.Process = e2e.Start(t, e2e.Options{Args: []string{"--restore-from", s.Work + "/older"}})
 	s.Env = append(s.Env, "SCRIBE_ENDPOINT="+s.URL(""))
-	s.MustRun("scribe backup nightly --take-over")
+	if code, out := s.Try("scribe backup nightly --take-over"); code != 1 || !strings.Contains(out, "would delete") {
+		t.Fatalf("a take-over without confirmation: exit status %d, want 1\n%s", code, out)
+	}
+	s.MustRun(check + "fsck.state")
+	s.MustRun("scribe backup nightly --take-over --discard-former")
 	if code, out := s.Try(check + "fsck.state"); code != 5 {
 		t.Fatalf("the check with the old state: exit status %d, want 5\n%s", code, out)
 	}
