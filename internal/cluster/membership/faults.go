@@ -2,6 +2,7 @@ package membership
 
 import (
 	"fmt"
+	"maps"
 	"strings"
 
 	"github.com/scribe-ledger/scribe/raft"
@@ -16,6 +17,9 @@ type Fault struct {
 	HasReserve bool
 	// IsPresumed indicates that the member reports no fault, but has not shown yet that it can append.
 	IsPresumed bool
+	// IsOnlyImpaired indicates that the member's disk is not below its reserve. The leader then still
+	// counts the member when it decides whether to accept writes.
+	IsOnlyImpaired bool
 }
 
 // Faults holds the faults of members, including the leader, by node ID.
@@ -41,8 +45,13 @@ func (f Faults) CheckQuorum(st *raft.Status, target raft.Membership, ticks int, 
 	for _, id := range draining {
 		available[id] = false
 	}
-	if f.mayAcceptWrites(st) {
-		for id := range f {
+	// Writes may work only thanks to an impaired voter, so the graver faults are also judged on their
+	// own. Otherwise that voter could be removed in favor of a full one, which stops the writes.
+	for _, faults := range []Faults{f, f.withoutImpairments()} {
+		if !faults.mayAcceptWrites(st) {
+			continue
+		}
+		for id := range faults {
 			available[id] = false
 		}
 	}
@@ -65,6 +74,13 @@ func (f Faults) mayAcceptWrites(st *raft.Status) bool {
 		isWorking[id] = isWorking[id] && fault.IsPresumed
 	}
 	return st.Members.Tally(isWorking) == raft.VoteWon
+}
+
+// withoutImpairments returns the faults of the members that are not only impaired.
+func (f Faults) withoutImpairments() Faults {
+	others := maps.Clone(f)
+	maps.DeleteFunc(others, func(_ uint64, fault Fault) bool { return fault.IsOnlyImpaired })
+	return others
 }
 
 // describeVoters describes the faults of the members that vote before or after a change. It returns ""

@@ -84,11 +84,11 @@ func (a *appendChecker) reportedFault(id uint64) (fault membership.Fault, ok boo
 	isOwnLogFull := id == a.opts.NodeID && a.disk.logFull.Load()
 	switch {
 	case disk.isLow || isOwnLogFull:
-		return membership.Fault{Cause: causeFull, HasReserve: true}, true
+		return membership.Fault{Cause: causeFull, HasReserve: true, IsOnlyImpaired: !disk.isLow}, true
 	case disk.isStalled && disk.peak >= a.frozenTime():
 		return membership.Fault{Cause: causeStalled}, true
 	case disk.isImpaired:
-		return membership.Fault{Cause: causeImpaired, HasReserve: true}, true
+		return membership.Fault{Cause: causeImpaired, HasReserve: true, IsOnlyImpaired: true}, true
 	}
 	return membership.Fault{}, false
 }
@@ -107,7 +107,8 @@ func (a *appendChecker) probedFaults(st *raft.Status, probe *appendProbe) member
 		case index > probe.durable[id]:
 			// The member has appended.
 		case isReported:
-			faults[id] = membership.Fault{Cause: reported.Cause} // It has no reserve after all.
+			reported.HasReserve = false // It has no reserve after all.
+			faults[id] = reported
 		case a.leaderStatus.diskOf(id).isStalled && !isSilent:
 			faults[id] = membership.Fault{Cause: causeStalled, IsPresumed: true}
 		default:

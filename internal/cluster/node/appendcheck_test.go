@@ -78,6 +78,25 @@ func TestChangeWhileAFollowerCannotAppend(t *testing.T) {
 	}
 }
 
+// TestRemovalOfAnImpairedVoterBesideAFullOne checks a cluster that accepts writes only because its impaired
+// voter still appends.
+func TestRemovalOfAnImpairedVoterBesideAFullOne(t *testing.T) {
+	c, leader := newLedCluster(t, 3, membership.Policy{})
+	c.Member(2).Suspended["apply"] = true
+	c.MustWrite(leader, "key", "value")
+	fillDisk(c, 3)
+	c.Tick(100)
+	c.MustWrite(leader, "key", "still accepted")
+
+	expectRejection(c, membership.ForceLeave, 2, 2, "it cannot extend its log")
+	expectRejection(c, membership.ForceLeave, 2, 3, "its disk is full")
+
+	if err := change(c, membership.Leave, 3); err != nil {
+		t.Fatalf("removing the full voter: %v", err)
+	}
+	c.MustWrite(leader, "key", "accepted afterwards")
+}
+
 // TestChangeWhileTheLeaderCannotAppend uses two voters, so that the change depends on the leader, and
 // prevents a handover. TestReplacementOfFullVoters covers a full leader.
 func TestChangeWhileTheLeaderCannotAppend(t *testing.T) {
