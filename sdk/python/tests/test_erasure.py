@@ -390,7 +390,7 @@ def test_subject_is_inherited_and_erasure_is_a_change(node: Node) -> None:
             seen.append(summarize(tx.get_many(["heir/a"])[0]))
             if len(seen) == 1:
                 with Client(node.url) as admin:
-                    admin.erase("heir")
+                    admin.erase("heir", accept_plaintext=True)
             tx.put("heir/a", f"was {seen[-1]}", no_subject=True)
 
         client.transact(replace)

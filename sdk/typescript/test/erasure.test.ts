@@ -398,7 +398,7 @@ test("a subject is inherited, and an erasure is a change", async () => {
   let attempts = 0;
   await c.transact(async (tx) => {
     const [read] = await tx.getMany(["heir/a"]);
-    if (++attempts === 1) await c.erase("heir");
+    if (++attempts === 1) await c.erase("heir", { acceptPlaintext: true });
     tx.put("heir/a", `was ${summarize(read)}`, { noSubject: true });
   });
   expect(summarize(await c.get("heir/a"))).toBe("nobody: was erased");
