@@ -90,6 +90,7 @@ describe.each(["unverified", "verified"])("%s", (mode) => {
     expect(await checkErasureReceipt(saved, ledger.key)).toEqual({
       ...receipt,
       remains: undefined,
+      plaintext: undefined,
     });
     await expect(checkErasureReceipt(receipt.json, other.key)).rejects.toThrow(VerificationError);
     expect(await c.erasureReceipt(subjectId)).toMatchObject({ seq: receipt.seq });
