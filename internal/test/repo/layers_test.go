@@ -151,7 +151,7 @@ var layers = []map[string]string{
 	},
 	{
 		"internal/admin/history":    "access client command erasure sign system",
-		"internal/cluster/keystore": "condition erasure keybackup ledger membership nodeapi objstore ownership raft stepwise subject vfs",
+		"internal/cluster/keystore": "checklist condition erasure keybackup ledger membership nodeapi objstore ownership raft stepwise subject vfs",
 		"internal/cluster/regions":  "humanize membership nodeapi raft transport wire",
 	},
 	{

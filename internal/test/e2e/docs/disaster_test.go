@@ -98,7 +98,7 @@ func (d *disasterDrill) nightlyJob() string {
 // all disks with the key store, and of everything but the backup.
 func TestDisasterPage(t *testing.T) {
 	t.Parallel()
-	const stepsAfterAll = "erasures, backup, verifier-key"
+	const stepsAfterAll = "erasures, access, backup, verifier-key"
 	d := &disasterDrill{t: t}
 	d.add("kill $AUDITOR", "scribe put shop/customers/bob 'Bob Ray' --subject customer-2 --access-key-file shop-access.key", d.nightlyJob())
 
@@ -106,7 +106,7 @@ func TestDisasterPage(t *testing.T) {
 	d.recoverSurvivor()
 	d.joinOthers()
 	d.add("scribe get shop/balances/ann --verifier-key ledger.pub") // the old key has endorsed the new one
-	d.finish("erasures, backup")
+	d.finish("erasures, access, backup")
 
 	d.add("scribe put shop/after-backup 1; scribe seal; scribe tier", loseDisks)
 	d.add("rm -r payments/node3", "scribe init member ${HOST[3]} --node-id 3 --secrets payments/secrets --dir payments/node3")
@@ -120,7 +120,7 @@ func TestDisasterPage(t *testing.T) {
 	d.serve("disaster-restore", "1", "2", "3")
 	d.finish(stepsAfterAll)
 
-	d.add("scribe erase customer-2 --yes --access-key-file shop-access.key", "scribe subject list --json > erasures.ndjson", loseDisks,
+	d.add("scribe erase customer-2 --yes --access-key-file shop-access.key", "scribe subject list -o erasures.ndjson", loseDisks,
 		"sed -i 's,second/keys,third/keys,; s,payments/archive,third/archive,' payments/node?/scribe.toml", "unset SCRIBE_ARCHIVE_RESTORE_KEYS_FROM")
 	d.add(d.block("disaster-from-backup")...)
 	d.serve("disaster-restore", "1", "2", "3")
