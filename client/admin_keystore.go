@@ -10,6 +10,8 @@ import (
 	"io"
 	"iter"
 	"net/http"
+
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
 // The methods in this file manage the store of the subjects' keys, and require the admin role.
@@ -65,8 +67,12 @@ type KeyStoreRestore struct {
 	Rejected int `json:"rejected,omitempty"`
 }
 
+// ErrKeysMissing indicates that [Client.RestoreKeyStore] has finished, and that values still lack their keys.
+var ErrKeysMissing = errors.New("values cannot be read")
+
 // RestoreKeyStore adds the objects of a backup to the key store, except for erased keys. It then
-// completes every erasure that the ledger or the key store records. It is idempotent.
+// completes every erasure that the ledger or the key store records. It is idempotent. If keys are still
+// missing, it returns the result with ErrKeysMissing.
 func (c *Client) RestoreKeyStore(ctx context.Context, backup io.Reader) (out KeyStoreRestore, _ error) {
 	var batch []json.RawMessage
 	flush := func() error {
@@ -91,6 +97,9 @@ func (c *Client) RestoreKeyStore(ctx context.Context, backup io.Reader) (out Key
 		return out, err
 	}
 	err := c.postErasure(ctx, keyStorePath+"sweep", nil, true, &out)
+	if err == nil && out.Missing > 0 {
+		return out, fmt.Errorf("%w, because %s still missing", ErrKeysMissing, humanize.Count(out.Missing, "key is", "keys are"))
+	}
 	return out, err
 }
 

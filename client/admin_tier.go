@@ -2,8 +2,12 @@ package client
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"net/http"
 	"time"
+
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
 // TierResult is the result of [Client.Tier].
@@ -81,12 +85,36 @@ type ScrubFinding struct {
 	From     string `json:"from,omitempty"` // source of the good copy
 }
 
+// ErrNotRepaired indicates that a scrub has finished, and that some of its findings remain.
+var ErrNotRepaired = errors.New("not repaired")
+
 // Scrub makes the responding node verify every copy of its segments, locally and in the object
-// store, and repair what it can. It returns when the scrub has finished.
+// store, and repair what it can. It returns when the scrub has finished. If it could not repair a
+// finding, it returns the result with ErrNotRepaired.
 func (c *Client) Scrub(ctx context.Context) (ScrubResult, error) {
 	var out ScrubResult
 	err := c.doJSON(ctx, &call{method: http.MethodPost, target: "/v1/admin/scrub"}, &out)
-	return out, err
+	if err != nil {
+		return out, err
+	}
+	return out, out.checkRepaired()
+}
+
+func (r *ScrubResult) checkRepaired() error {
+	var left []ScrubFinding
+	for _, f := range r.Findings {
+		if !f.Repaired {
+			left = append(left, f)
+		}
+	}
+
+	switch {
+	case len(left) == 0:
+		return nil
+	case len(left) == 1 && left[0].Segment == "":
+		return fmt.Errorf("values that have a subject may be unreadable; see the finding about the key store, which was %w", ErrNotRepaired)
+	}
+	return fmt.Errorf("%s corrupt, missing or unreadable, and %w", humanize.Count(len(left), "copy is", "copies are"), ErrNotRepaired)
 }
 
 // StoreOwner describes who owns one of a node's stores.

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"text/tabwriter"
 	"time"
@@ -172,24 +173,15 @@ a key is missing, or if corruption was found that could not be repaired.`,
 
 func (sc *scrubCmd) run(ctx context.Context, c *client.Client, _ []string) error {
 	sc.out.status.describeWith(pollScrub(c))
-	r, err := c.Scrub(ctx)
-	if err != nil {
-		return err
+	r, scrubErr := c.Scrub(ctx)
+	if scrubErr != nil && !errors.Is(scrubErr, client.ErrNotRepaired) {
+		return scrubErr
 	}
 	if err := sc.printFindings(r); err != nil {
 		return err
 	}
-	bad := 0
-	for _, f := range r.Findings {
-		if !f.Repaired {
-			bad++
-		}
-	}
-	if bad == 1 && r.Findings[len(r.Findings)-1].Segment == "" && !r.Findings[len(r.Findings)-1].Repaired {
-		return &statusError{exitCorrupt, "values that have a subject may be unreadable; see the finding about the key store"}
-	}
-	if bad > 0 {
-		return &statusError{exitCorrupt, humanize.Count(bad, "copy is", "copies are") + " corrupt, missing or unreadable, and not repaired"}
+	if scrubErr != nil {
+		return &statusError{exitCorrupt, scrubErr.Error()}
 	}
 	return nil
 }

@@ -70,7 +70,7 @@ BACKUP is the directory or bucket of scribe backup, whose subject keys are used.
 		if errors.Is(err, os.ErrNotExist) {
 			err = fmt.Errorf("%w; specify the DEST of scribe backup, or the FILE of scribe subject backup", err)
 		}
-		if err != nil {
+		if err != nil && !errors.Is(err, client.ErrKeysMissing) {
 			return fmt.Errorf("%s: %w", args[0], err)
 		}
 		if r.Rejected > 0 {
@@ -82,13 +82,13 @@ BACKUP is the directory or bucket of scribe backup, whose subject keys are used.
 				"Held keys cannot be restored in the seven days after a takeover, so in that case keep the backup and repeat this command later\n",
 				humanize.Count(r.Held, "erasure", "erasures"))
 		}
-		err = out.printResult(r, "%s restored, %d skipped as erased or outdated\nthe key store has %s; %d destroyed, %s added to the ledger",
+		printErr := out.printResult(r, "%s restored, %d skipped as erased or outdated\nthe key store has %s; %d destroyed, %s added to the ledger",
 			humanize.Count(r.Restored, "object", "objects"), r.Skipped, humanize.Count(r.Live, "live key", "live keys"), r.Destroyed,
 			humanize.Count(r.Recorded, "erasure", "erasures"))
-		if err == nil && r.Missing > 0 {
-			return fmt.Errorf("values cannot be read, because %s still missing; %s", humanize.Count(r.Missing, "key is", "keys are"), missingKeysRemedy)
+		if err != nil {
+			return fmt.Errorf("%w; %s", err, missingKeysRemedy)
 		}
-		return err
+		return printErr
 	})
 }
 
