@@ -209,6 +209,9 @@ func (f localFilter) applyCounting(list iter.Seq2[*Entry, error], unreadable *un
 
 // parse validates the filter and returns its conditions on values.
 func (f localFilter) parse() (conditions jsonfilter.Set, err error) {
+	if err := checkPeriod(f.From, f.To); err != nil {
+		return nil, err
+	}
 	if !slices.Contains([]Op{"", OpPut, OpDelete, OpSegment}, Op(strings.ToLower(string(f.Op)))) {
 		return nil, errors.New("op must be put, delete or segment")
 	}
@@ -244,6 +247,14 @@ func (c *Client) newLocalFilter(filter *Filter, order listOrder, limit uint64, k
 // rejectedFilter returns the error with which a server would have rejected the filter.
 func rejectedFilter(cause error) error {
 	return &Error{Status: http.StatusBadRequest, Code: CodeBadRequest, Detail: cause.Error()}
+}
+
+// checkPeriod repeats the node's check for the reads that do not send both ends of their period.
+func checkPeriod(from, to time.Time) error {
+	if !to.IsZero() && to.Before(from) {
+		return errors.New("the period ends before it starts; swap its ends")
+	}
+	return nil
 }
 
 // watchLocally implements a filtered watch for a client with verifier keys.

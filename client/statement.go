@@ -94,6 +94,10 @@ func (c *Client) Statement(ctx context.Context, key string, o StatementOptions) 
 
 // statementVersions lists the versions from the first line of a statement on.
 func (c *Client) statementVersions(ctx context.Context, key string, o StatementOptions) iter.Seq2[*Entry, error] {
+	if err := checkPeriod(o.From, o.To); err != nil {
+		return failedList(rejectedFilter(err))
+	}
+
 	list := HistoryOptions{Before: o.Before, Values: true}
 	if o.Limit > 0 {
 		list.Limit = o.Limit + 1

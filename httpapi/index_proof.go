@@ -200,6 +200,9 @@ func (r *indexProofRequest) setSpan(q *query) error {
 	if r.whole, err = x.PortableSpan(index.Query{Eq: r.claim.Eq, From: r.claim.From, To: r.claim.To}); err != nil {
 		return badRequest(err.Error())
 	}
+	if err := checkSpanOrder(r.whole); err != nil {
+		return err
+	}
 	r.opts.Definition, r.opts.Span, r.supplement = x.Definition, r.whole, x.Supplement
 	isWanted, err := q.getBool("supplement")
 	if err != nil {

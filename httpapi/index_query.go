@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"bytes"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/server/feed"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
@@ -129,7 +130,16 @@ func (q *query) parseSpan(d *index.Definition) (s index.Span, err error) {
 	if s, err = d.Span(values); err != nil {
 		return s, badRequest(err.Error())
 	}
-	return s, nil
+	return s, checkSpanOrder(s)
+}
+
+// checkSpanOrder rejects a query whose to precedes its from. Its empty result, even with a proof, would suggest
+// that no document matches. It is no rule of the verifiers, so that saved evidence stays valid.
+func checkSpanOrder(s index.Span) error {
+	if s.End != nil && bytes.Compare(s.End, s.Start) < 0 {
+		return badRequest("the range ends before it starts; swap from and to")
+	}
+	return nil
 }
 
 // parseIndexValues returns the texts of eq, from and to.

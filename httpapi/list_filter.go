@@ -45,6 +45,10 @@ func parseFilter(c *call, q *query) (f listFilter, err error) {
 	if f.To, err = q.getTimeBound("to_time"); err != nil {
 		return f, err
 	}
+	if f.From != nil && f.To != nil && *f.To < *f.From {
+		// The empty result would suggest that nothing has happened.
+		return f, badRequest("the period ends before it starts; swap from_time and to_time")
+	}
 	if f.Op, err = q.parseOp(); err != nil {
 		return f, err
 	}

@@ -159,9 +159,14 @@ func (h proofHandler) prepareQuery(c *call, opts *prove.AnswerOptions, facts *li
 	}
 	terms := index.Query{Eq: q.Eq, From: q.From, To: q.To}
 	rows, err := x.PortableSpan(terms)
-	switch {
-	case err != nil:
+	if err != nil {
 		return badRequest(err.Error())
+	}
+	if err := checkSpanOrder(rows); err != nil {
+		return err
+	}
+
+	switch {
 	case len(q.Cursor) == 0:
 	case !rows.Contains(q.Cursor):
 		return badRequest("the cursor belongs to another query; if the index was created again, restart the query")

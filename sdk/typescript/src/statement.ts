@@ -4,7 +4,7 @@ import { balanceOf } from "./balance.js";
 import { type ByteString, toText } from "./base/bytes.js";
 import { compare } from "./base/keyrange.js";
 import { serializable } from "./base/serialize.js";
-import { toNanos } from "./base/time.js";
+import { toPeriod } from "./base/time.js";
 import { type Batch, Entry, type Listed } from "./entry.js";
 import { check, checkArgument, hasCode } from "./errors.js";
 import type { Context, Transport } from "./http/transport.js";
@@ -69,10 +69,10 @@ export async function* readStatement(
   options: StatementOptions,
   context: Context,
 ): AsyncGenerator<StatementLine, void> {
-  const { limit = Infinity, fromTime, toTime } = options;
+  const { limit = Infinity } = options;
   checkArgument(limit >= 0 && limit === Math.floor(limit), "limit must be an integer of 0 or more");
   const before = toSeq(options.before);
-  const [from, to] = [fromTime, toTime].map((time) => (time === undefined ? time : toNanos(time)));
+  const [from, to] = toPeriod(options);
   if (limit === 0 || before === 0n) return;
   if (source.prover && before) await requireReached(source.prover, before - 1n, context);
   const selector = before ? { seq: before - 1n } : { time: to === undefined ? to : to - 1n };

@@ -80,6 +80,9 @@ class Listing:
             raise TypeError("filter must be a str, such as 'amount > 10'")
         check_time(self.from_time, "from_time")
         check_time(self.to_time, "to_time")
+        if self.from_time and self.to_time and self.to_time < self.from_time:
+            # The empty result would suggest that nothing has happened.
+            raise ValueError("the period ends before it starts; swap from_time and to_time")
         check_int(self.limit, "limit")
         check_int(self.page_size, "page_size", least=1)
 

@@ -26,6 +26,18 @@ function parseRfc3339(text: string): bigint | undefined {
   return BigInt(millis) * 1_000_000n + BigInt(fraction.slice(0, 9).padEnd(9, "0"));
 }
 
+/** Converts the ends of a period. A reversed one would suggest that nothing has happened. */
+export function toPeriod(options: { fromTime?: Time; toTime?: Time }): (bigint | undefined)[] {
+  const [from, to] = [options.fromTime, options.toTime].map((time) =>
+    time === undefined ? time : toNanos(time),
+  );
+  checkArgument(
+    from === undefined || to === undefined || from <= to,
+    "the period ends before it starts; swap fromTime and toTime",
+  );
+  return [from, to];
+}
+
 /** Converts an argument to nanoseconds since the epoch. */
 export function toNanos(time: Time): bigint {
   const nanos = parseNanos(isDate(time) ? time.toJSON() : time);

@@ -1,5 +1,5 @@
 import { toByteString } from "../base/bytes.js";
-import { toNanos } from "../base/time.js";
+import { toPeriod } from "../base/time.js";
 import { Entry, type Listed } from "../entry.js";
 import { checkArgument } from "../errors.js";
 import { timeParameter } from "../http/url.js";
@@ -87,9 +87,7 @@ function compileSelection(
   unreadable: UnreadableValues,
 ) {
   const { filter, op, keysOnly = false, limit = Infinity } = options;
-  const [from, to] = [options.fromTime, options.toTime].map((time) =>
-    time === undefined ? time : toNanos(time),
-  );
+  const [from, to] = toPeriod(options);
   const isFiltered =
     filter !== undefined || op !== undefined || from !== undefined || to !== undefined;
   checkArgument(limit >= 0 && limit === Math.floor(limit), "limit must be an integer of 0 or more");
