@@ -402,7 +402,8 @@ func TestIndexProofRequests(t *testing.T) {
 		"i?eq=x&start=a":                    "400 bounds of a page",
 		"i?as_of_time=2026-01-01T00:00:00Z": "400 use as_of_seq",
 		"i?as_of=1000":                      "400 must not exceed",
-		"i?eq=x&from=2&to=1":                `200 "records":[]`,
+		"i?eq=x&from=2&to=1":                "400 ends before it starts",
+		"i?eq=x&from=2&to=2":                `200 "records":[]`,
 	} {
 		status, text, _ := strings.Cut(want, " ")
 		if p := doRequest(x.api, "GET /v1/proof/index/"+query, ""); fmt.Sprint(p.status) != status || !strings.Contains(p.body, text) {

@@ -3116,7 +3116,7 @@ components:
           properties:
             marks: {type: array, items: {type: string}, description: The marks of /v1/admin/checklist that a complete replay makes.}
             size: {type: integer, description: The number of entries from before the restore or recovery.}
-        cursor: {type: string, description: That of the request. A replay uses it to notice a missing page.}
+        cursor: {type: string, description: That of the request unless the list is partial. A replay uses it to notice a missing page.}
         next: {type: string}
     Revocation:
       type: object

@@ -30,9 +30,9 @@ const (
 // A statusPage is a page of the list that a replay repeats. The revocations follow the last subject.
 type statusPage struct {
 	LedgerID string `json:"ledger_id,omitempty"` // lets a replay recognize the list of another ledger
-	// Cursor repeats that of the request, so that a replay notices a missing page.
-	Cursor string `json:"cursor"`
-	Next   string `json:"next,omitempty"`
+	// Cursor repeats that of the request in a whole list, so that a replay notices a missing page.
+	Cursor *string `json:"cursor,omitempty"`
+	Next   string  `json:"next,omitempty"`
 	// IsPartial indicates that the list leaves out erasures, so that its replay must end no restriction.
 	IsPartial bool `json:"partial,omitempty"`
 
@@ -102,14 +102,18 @@ func (h subjectHandler) listSubjects(c *call) error {
 		return err
 	}
 
-	page := statusPage{LedgerID: h.backend.Status.Status().LedgerID, Cursor: cursor, Subjects: []listedStatus{},
+	page := statusPage{LedgerID: h.backend.Status.Status().LedgerID, Subjects: []listedStatus{},
 		IsPartial: onlyHeld || c.auth.tenant() != "", onlyHeld: onlyHeld}
+	if !page.IsPartial {
+		page.Cursor = &cursor
+	}
+
 	// Only the roles that can take a backup, which has the hashes of all secrets, get the revocations.
 	hasRevocations := !page.IsPartial && c.auth.keys.Protected()
 	revocationCursor := ""
 	if hasRevocations && privacy.IsRevocationCursor(cursor) {
 		revocationCursor = cursor
-	} else if err := page.addSubjects(c, limit); err != nil {
+	} else if err := page.addSubjects(c, cursor, limit); err != nil {
 		return err
 	}
 	if hasRevocations && page.Next == "" {
@@ -128,11 +132,11 @@ func (h subjectHandler) listSubjects(c *call) error {
 	return c.resp.encodeJSON(http.StatusOK, page)
 }
 
-// addSubjects adds up to limit statuses that follow the page's cursor.
-func (p *statusPage) addSubjects(c *call, limit int) error {
+// addSubjects adds up to limit statuses that follow a cursor.
+func (p *statusPage) addSubjects(c *call, cursor string, limit int) error {
 	span := access.Span{Start: erasure.StatusKey(erasure.SubjectID{}), End: access.After(system.StatusPrefix)}
-	if p.Cursor != "" {
-		last, err := erasure.ParseSubjectID(p.Cursor)
+	if cursor != "" {
+		last, err := erasure.ParseSubjectID(cursor)
 		if err != nil {
 			return badRequest("the cursor belongs to a different query")
 		}
