@@ -92,8 +92,8 @@ type RestoreOptions struct {
 // key, and with [WithMasterKeyFile] also the values that have a subject.
 //
 // The backup has the keys of people who were erased after it was taken, so the ledger withholds those values
-// at first. Repeat the saved erasures with [client.Client.ReplaySubject], and then call
-// [client.Client.MarkChecklist] with "erasures". If there are none, open the ledger with [WithErasuresDone].
+// at first. Repeat the saved erasures with [client.Client.ReplayErasures]. If there are none, open the ledger
+// with [WithErasuresDone]. No hold expires until [client.Client.MarkChecklist] has made the mark "holds".
 func Restore(ctx context.Context, source, dir string, opts RestoreOptions) (info BackupInfo, err error) {
 	defer wrapError(&err, "restore")
 	store, err := openFolder(ctx, source, true)
