@@ -23,7 +23,7 @@ func TestCopyOfMovingMember(t *testing.T) {
 		if err := k.check(id); err != nil {
 			return err
 		}
-		k.begin(id, isNew)
+		k.begin(id, start{isNew: isNew, hasRun: !isNew})
 		return nil
 	}
 	if err := errors.Join(start("old", "", true), start("new", "", false), start("new", "", false)); err != nil {

@@ -82,7 +82,7 @@ func (n *restorableNode) restore(from objstore.Store, adminKey string) {
 	n.start(dir)
 	n.current.Load().Key.Store(&adminKey)
 	n.current.Load().AwaitSigned()
-	if restored.Keys.MayUndoErasures {
+	if restored.Keys.IsFromBackup {
 		n.current.Load().Do("POST", "/v1/admin/checklist?mark=erasures", nil).WantStatus(200)
 	}
 }
