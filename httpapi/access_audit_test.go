@@ -21,7 +21,7 @@ func TestAuditEventNames(t *testing.T) {
 		method, path, _ := strings.Cut(pattern, " ")
 		want := []string{AuditAdmin}
 		switch {
-		case strings.HasPrefix(path+"/", "/v1/admin/keys/"), strings.HasPrefix(path, "/v1/admin/tenants"):
+		case strings.HasPrefix(path+"/", "/v1/admin/keys/"), strings.HasPrefix(path, "/v1/admin/tenants"), path == "/v1/admin/revocations":
 			want = []string{AuditKey}
 		case method == "POST" && slices.Contains(members, path[strings.LastIndex(path, "/")+1:]):
 			want = []string{AuditMember}

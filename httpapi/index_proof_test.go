@@ -139,6 +139,9 @@ func (x provenIndex) drawQuery(t *rapid.T) (o client.QueryOptions) {
 		o.From = "y"
 	case 2:
 		o.Eq, o.From, o.To = []string{"x"}, bounds.Draw(t, "from"), bounds.Draw(t, "to")
+		if o.To != "" && o.To < o.From { // The node rejects a range that ends before it starts.
+			o.From, o.To = o.To, o.From
+		}
 	case 3:
 		o.Eq = []string{"y", "2.0"}
 	}

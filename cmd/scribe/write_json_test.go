@@ -63,15 +63,13 @@ var jsonInputs = []jsonInput{
 // otherJSONReaders are the files that decode JSON without package calljson, and what they read. A command
 // that reads calls which a user has written belongs in jsonInputs instead.
 var otherJSONReaders = map[string]string{
-	"accounts.go":           "rules that package accounts has parsed and encoded again",
-	"connect_login.go":      "the login that scribe login has saved",
-	"evidence_report.go":    "an evidence file",
-	"subject_plaintext.go":  "responses of a node",
-	"subject_receipt.go":    "a receipt that scribe erase has printed",
-	"subject_replay.go":     "the subjects that scribe has printed",
-	"subject_retentions.go": "the retentions that scribe has printed",
-	"trust_known.go":        "the known ledgers that scribe has saved",
-	"trust_rotations.go":    "the rotations that scribe has saved",
+	"accounts.go":          "rules that package accounts has parsed and encoded again",
+	"connect_login.go":     "the login that scribe login has saved",
+	"evidence_report.go":   "an evidence file",
+	"subject_plaintext.go": "responses of a node",
+	"subject_receipt.go":   "a receipt that scribe erase has printed",
+	"trust_known.go":       "the known ledgers that scribe has saved",
+	"trust_rotations.go":   "the rotations that scribe has saved",
 }
 
 // serveTestGateway serves a gateway for the node of cli, and returns its URL.

@@ -147,7 +147,7 @@ func (c *contract) walkProofs() {
 	c.send(200, "GET /v1/proof/range?as_of_seq=1")
 	c.send(200, "GET /v1/proof/evidence?neighbors=1&partial_prefix=1&values=1&as_of_time="+walkLater)
 	c.send(200, "GET /v1/proof/evidence?neighbors=1&prefix=%FF&start=%FF&end=%FF%FF&history=1&from_time=2020-01-01T00:00:00Z&to_time="+walkLater)
-	c.sendFor(400, "GET /v1/proof/evidence?neighbors=1&prefix=a", "unsafe_prefix")
+	c.send(400, "GET /v1/proof/evidence?neighbors=1&prefix=a").WantProblem(400, "unsafe_prefix")
 	c.send(422, "GET /v1/proof/evidence?neighbors=1&partial_prefix=1&from_time="+walkLater)
 	c.send(200, "GET /v1/proof/consistency?from=1&to=3&"+walkFresh)
 	c.send(200, "GET /v1/proof/consistency?from=0")
