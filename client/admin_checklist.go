@@ -10,8 +10,8 @@ import (
 // A Checklist describes the latest restore, recovery or failover of a ledger, and the steps that remain.
 type Checklist struct {
 	Cause string `json:"cause"` // "restore", "recovery" or "failover"
-	// Time is the first start after the latest restore or recovery. It is zero if there were only failovers.
-	Time   time.Time `json:"time,omitzero"`
+	// Time is the first start after the latest restore or recovery. Without one, it is that after the first failover.
+	Time   time.Time `json:"time"`
 	Backup string    `json:"backup,omitempty"` // the URL of the backup that was restored, if any
 	// OriginalLost indicates that the original cluster will never run again, so this one is no rehearsal.
 	OriginalLost bool `json:"original_lost"`

@@ -3471,10 +3471,10 @@ components:
     Checklist:
       type: object
       description: The latest restore, recovery or failover, and the steps that remain.
-      required: [cause, original_lost, remaining]
+      required: [cause, time, original_lost, remaining]
       properties:
         cause: {type: string, enum: [restore, recovery, failover]}
-        time: {type: string, format: date-time, description: The first start after the latest restore or recovery. Absent if there were only failovers.}
+        time: {type: string, format: date-time, description: 'The first start after the latest restore or recovery, or else after the first failover.'}
         backup: {type: string, description: The backup that was restored.}
         original_lost: {type: boolean, description: 'The original cluster will never run again, so this one is no rehearsal.'}
         remaining: {type: array, items: {type: string}, description: 'The steps that are not done, in order: archive, key-store, erasures, access, accounts, holds, backup, verifier-key.'}

@@ -101,7 +101,7 @@ func privacyProblem(err error) *problem {
 // findFirstSeqAfterRestore returns the seq from which entries can have been written after the latest
 // restore or recovery. Without such an event, that is the ledger's end.
 func findFirstSeqAfterRestore(b *Backend) (uint64, error) {
-	if restore := b.Status.Status().Checklist; restore != nil && !restore.Time.IsZero() {
+	if restore := b.Status.Status().Checklist; restore != nil {
 		return b.Reads.SeqAtTime(restore.Time.UnixMicro() - 1)
 	}
 	// An embedded ledger that an earlier version has restored has no checklist, but

@@ -27,20 +27,15 @@ const (
 type Event struct {
 	Cluster string `json:"cluster,omitempty"`
 	Cause   string `json:"cause,omitempty"`
-	// Micros is the time of the first start after the latest restore or recovery, in microseconds since
-	// the epoch. It is 0 if there have only been failovers.
+	// Micros is the time of the cluster's first start, in microseconds since the epoch. A failover that
+	// continues a List keeps its time.
 	Micros int64 `json:"time,omitempty"`
 	// Backup is the URL of the backup that was restored. It is empty for an archive or a recovery.
 	Backup string `json:"backup,omitempty"`
 }
 
-// Time returns Micros as a time, which is zero for 0.
-func (e Event) Time() time.Time {
-	if e.Micros == 0 {
-		return time.Time{}
-	}
-	return time.UnixMicro(e.Micros).UTC()
-}
+// Time returns Micros as a time.
+func (e Event) Time() time.Time { return time.UnixMicro(e.Micros).UTC() }
 
 // A List holds the steps that follow an Event, and what the operator has stated since.
 type List struct {
@@ -99,6 +94,10 @@ func (l *List) BlocksApplications() bool { return l.HasMark(accessRestored) && !
 
 // PausesHolds reports whether no hold may expire, because its capture may have been lost.
 func (l *List) PausesHolds() bool { return l.hasStep(holdsStep) && !l.HasMark(HoldsDone) }
+
+// Follows reports whether l goes back to a restore or a recovery that came after a time. Only those begin
+// the step of the backup, whereas a failover leaves the backup and the stores with the successor.
+func (l *List) Follows(micros int64) bool { return l.hasStep(BackupStep) && micros < l.Micros }
 
 // IsOf reports whether l is the List of an event.
 func (l *List) IsOf(e Event) bool { return l != nil && l.Cluster == e.Cluster }

@@ -70,11 +70,11 @@ func TestRestrictionsOutlastLaterEvents(t *testing.T) {
 
 func TestFailoverAddsTwoSteps(t *testing.T) {
 	facts := Facts{HasSubjects: true, HasBooks: true, Risks: Risks{LacksCaptures: true, LacksRevocations: true}}
-	failover := Event{Cluster: "b", Cause: Failover}
+	failover := Event{Cluster: "b", Cause: Failover, Micros: 9}
 
 	first := Begin(failover, nil, facts)
-	if got := first.Remaining(facts); !slices.Equal(got, []string{"access", "holds"}) || !first.Time().IsZero() {
-		t.Errorf("the first failover leaves %q, with the time %v", got, first.Time())
+	if got := first.Remaining(facts); !slices.Equal(got, []string{"access", "holds"}) || first.Follows(8) {
+		t.Errorf("the first failover leaves %q of %+v", got, first)
 	}
 
 	restored := Begin(Event{Cluster: "a", Cause: Restore, Micros: 7}, nil, facts)
@@ -83,7 +83,7 @@ func TestFailoverAddsTwoSteps(t *testing.T) {
 	if got := next.Remaining(facts); !slices.Equal(got, []string{"access", "holds", "backup", "verifier-key"}) {
 		t.Errorf("a failover after a restore leaves %q", got)
 	}
-	if next.Micros != restored.Micros || next.HasMark(OriginalLost) {
+	if !next.Follows(6) || next.Follows(8) || next.HasMark(OriginalLost) {
 		t.Errorf("the failover has changed what is known of the restore: %+v", next)
 	}
 }

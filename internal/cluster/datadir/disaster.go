@@ -44,24 +44,27 @@ func (k *locationKeeper) findDisaster(id *identity.Record, s start) (checklist.E
 		return k.recorded.Disaster, k.recorded.Risks
 	}
 
-	event := checklist.Event{Cluster: id.ClusterID, Cause: k.findCause(id, s)}
-	risks := checklist.Risks{LacksCaptures: true, LacksRevocations: s.isProtected}
-	switch event.Cause {
-	case "":
+	cause := k.findCause(id, s)
+	if cause == "" {
 		return checklist.Event{}, checklist.Risks{}
-	case checklist.Failover:
+	}
+
+	event := checklist.Event{Cluster: id.ClusterID, Cause: cause, Micros: k.opts.Wall().UnixMicro()}
+	switch {
+	case s.isNew:
+		event.Backup = k.opts.RestoredBackup
+	case cause == checklist.Restore:
+		event.Backup = k.recorded.Disaster.Backup
+	}
+
+	risks := checklist.Risks{LacksCaptures: true, LacksRevocations: s.isProtected}
+	if cause == checklist.Failover {
 		// The successor continues with the same key store, and must not wait for it.
 		return event, risks
-	case checklist.Restore:
-		event.Backup = k.recorded.Disaster.Backup
-		if s.isNew {
-			event.Backup = k.opts.RestoredBackup
-		}
 	}
-	event.Micros = k.opts.Wall().UnixMicro()
 
 	// The signing key endorses only the recovery of a directory that was its cluster's latest state.
-	isLiveSurvivor := event.Cause == checklist.Recovery && id.Endorsement() != nil
+	isLiveSurvivor := cause == checklist.Recovery && id.Endorsement() != nil
 	risks.BlocksApplications = s.isProtected && !isLiveSurvivor && !k.isEmbedded()
 	risks.Keys = k.opts.InspectKeys(id.LedgerID())
 	return event, risks

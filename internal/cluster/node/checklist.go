@@ -185,11 +185,8 @@ func (n *Node) currentChecklist() (list *checklist.List, isRecorded bool) {
 
 // predatesDisaster reports whether a time precedes the latest restore or recovery.
 func (n *Node) predatesDisaster(micros int64) bool {
-	if event := n.pendingDisaster(); event.Micros != 0 {
-		return micros < event.Micros
-	}
-	list := n.ledger.Checklist()
-	return list != nil && micros < list.Micros
+	list, _ := n.currentChecklist()
+	return list.Follows(micros)
 }
 
 // checklistStatus returns the steps that remain, or nil without a checklist.
