@@ -3,6 +3,7 @@ package storage
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -157,7 +158,7 @@ var waysBack = []wayBack{{
 	},
 	keep: func(i *incident) {
 		i.node.Stop()
-		testkit.NoError(i.T, os.CopyFS(i.backup, os.DirFS(i.node.Dir)))
+		testkit.NoError(i.T, exec.Command("cp", "-a", i.node.Dir+"/.", i.backup).Run())
 		i.start(i.node.Dir)
 	},
 	goBack: func(i *incident) {
@@ -275,10 +276,10 @@ func TestOnlyApplicationsWait(t *testing.T) {
 		t.Helper()
 		for role, isApplication := range waits {
 			for _, p := range c.Nodes {
-				status, body := p.AskWithKey(i.Secret(name(role)), "GET", "/checkpoint")
+				status, body := p.AskWithKey(i.Secret(name(role)), "GET", "/v1/openapi.yaml") // which every role may read
 				isWaiting := status == 503 && strings.Contains(body, "scribe disaster done access")
-				if isWaiting != (isApplication && isBlocked) || (!isWaiting && status != 200 && status != 403) {
-					t.Errorf("node %d answers the role %s with %d %s", p.ID, role, status, body)
+				if isWaiting != (isApplication && isBlocked) || (!isWaiting && status != 200) {
+					t.Errorf("node %d answers the role %s with %d %.300s", p.ID, role, status, body)
 				}
 			}
 		}
