@@ -57,6 +57,7 @@ var responseForms = []struct {
 	{"/v1/admin/tail/", hasType("application/octet-stream")},
 	{"/v1/admin/keystore/rotate", hasField("version")},
 	{"/v1/admin/keystore/", hasField("restored", "destroyed", "whole_store")},
+	{"/v1/admin/subjects/plaintext", hasField("count")},
 	{"/v1/admin/subjects", hasField("subject_id", "subjects")},
 	{tenantsPath, hasField("tenants", "prefixes", "erased")},
 	{expiryPath, hasField("tenants", "paused")},

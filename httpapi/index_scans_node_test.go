@@ -42,6 +42,7 @@ func TestQueriesEqualScans(t *testing.T) {
 	all := c.list("/v1/entries?prefix=d/&limit=1000")
 	for range 60 {
 		g, from, to, asOf := r.IntN(2), r.IntN(3), 1+r.IntN(5), pick(r, all...).Seq
+		to = max(to, from) // The node rejects a range that ends before it starts.
 		history, reverse := r.IntN(3) == 0, r.IntN(2) == 0
 		newest, rank := map[string]uint64{}, map[uint64]int{}
 		for _, e := range all {

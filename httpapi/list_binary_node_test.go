@@ -91,7 +91,7 @@ func TestBinaryListsEqualJSON(t *testing.T) {
 				c.History(ctx, "t/deleted", client.HistoryOptions{Values: !keysOnly, PageSize: 1}),
 				c.Entries(ctx, client.EntriesOptions{KeysOnly: keysOnly, Limit: size}),
 				c.Entries(ctx, client.EntriesOptions{Prefix: "t/a", KeysOnly: keysOnly, Stored: true}),
-				c.Query(ctx, "i", client.QueryOptions{KeysOnly: keysOnly, PageSize: 1}),
+				c.Query(ctx, "i", client.QueryOptions{KeysOnly: keysOnly, PageSize: 1, AllowIncomplete: true}),
 			} {
 				for e, err := range list {
 					testkit.NoError(t, err)

@@ -73,7 +73,7 @@ func TestListAndReplay(t *testing.T) {
 	c.want(400, `POST /v1/admin/subjects/replay {"subject_id":"`+id+`"}`)
 
 	c.want(200, "GET /v1/admin/subjects?limit=2").has(`{"subject_id":"`+first+`",`+status(3, true)+`,"seq":`, `"next":"`+id).lacks(last)
-	c.want(200, "GET /v1/admin/subjects?limit=1&cursor="+id).has(last).lacks(`"next`, id)
+	c.want(200, "GET /v1/admin/subjects?limit=1&cursor="+id).has(last).lacks(`"next`, `"subject_id":"`+id)
 	c.want(400, "GET /v1/admin/subjects?cursor=7")
 }
 

@@ -95,7 +95,8 @@ func TestClosingErasesATenantExceptForHolds(t *testing.T) {
 		t.Fatalf("another provisioner got %v", err)
 	}
 
-	want := client.TenantClosure{Erased: subjects - 1, Held: []string{held}, OtherSubjects: []string{earlier}, Unencrypted: 1}
+	want := client.TenantClosure{Erased: subjects - 1, Held: []string{held}, OtherSubjects: []string{earlier}, Unencrypted: 1,
+		Plaintext: client.Plaintext{Examples: []client.PlaintextVersion{}}}
 	for range 2 {
 		got, err := c.CloseTenant(t.Context(), "acme")
 		want.Remains = got.Remains // which has a test of its own

@@ -85,7 +85,7 @@ func TestImportAndExport(t *testing.T) {
 	wantResult("key,value,who\nq/1,v,dan\n", bulk.ImportOptions{File: datafile.ReadOptions{Subject: column}}, bulk.Result{Added: 1}, "")
 	wantResult("key,value\nq/1,v\n", bulk.ImportOptions{File: datafile.ReadOptions{Subject: constant}}, bulk.Result{Updated: 1}, "")
 
-	_, err = c.Erase(ctx, client.Subject{Name: "alice"})
+	_, err = c.EraseWithOptions(ctx, client.Subject{Name: "alice"}, client.EraseOptions{AcceptPlaintext: true})
 	testkit.NoError(t, err)
 	if out := export(datafile.WriteOptions{}, "erased were skipped (1)"); strings.Count(out, "\n") != 2 {
 		t.Errorf("exported %s", out)

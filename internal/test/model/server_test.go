@@ -72,6 +72,11 @@ func (w *world) start(s *server) {
 		// The checks for leaks would find nothing while a restored ledger withholds its values.
 		w.must(running.Node.MarkChecklist(w.ctx, "erasures"))
 	}
+	if steps := running.Node.Status().Checklist; steps != nil {
+		// The model goes back together with the ledger, so it has no decision to repeat.
+		w.must(running.Node.MarkChecklist(w.ctx, "access"))
+		w.must(running.Node.MarkChecklist(w.ctx, "holds"))
+	}
 	testkit.AwaitSuccess(w.t, func() error {
 		_, err := w.connect(s).Document(w.ctx, "/checkpoint?current=1")
 		return err

@@ -300,6 +300,7 @@ func TestBenthosGetsEveryLine(t *testing.T) {
 		t.Fatalf("restore: %v\n%s", err, out)
 	}
 	e2e.Launch(t, o)
+	p.run("scribe disaster done access")
 	wantExit(t, forwarder, 1, "a restore or failover has lost entries that were forwarded")
 }
 

@@ -32,6 +32,7 @@ func (l *ledger) restore(backup string) {
 	}
 
 	l.restartNode()
+	l.MustRun("disaster", "done", "access")
 	l.node.AwaitSigned()
 }
 

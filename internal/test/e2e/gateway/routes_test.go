@@ -207,6 +207,7 @@ func TestCursorsOutlastARestore(t *testing.T) {
 		l.Nodes[0].Kill()
 		l.MustRun("restore", backup, restored)
 		l.Nodes[0] = e2e.Start(t, e2e.Options{Dir: restored})
+		l.MustRun("disaster", "done", "access")
 		l.MustRun("put", "other", "v")
 		l.saveVerifier()
 

@@ -31,5 +31,6 @@ func (l *ledger) restoreRehearsal() *ledger {
 	restored.launch(1, o)
 	restored.connect()
 	restored.scribe("admin", "disaster", "done", "erasures")
+	restored.scribe("admin", "disaster", "done", "access")
 	return restored
 }

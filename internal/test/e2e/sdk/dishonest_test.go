@@ -77,13 +77,13 @@ func (n *restorableNode) start(dir string) {
 func (n *restorableNode) restore(from objstore.Store, adminKey string) {
 	n.current.Load().Kill()
 	dir := filepath.Join(n.t.TempDir(), "data")
-	restored, err := backup.Restore(n.t.Context(), from, backup.RestoreOptions{FS: vfs.NewOS(), Dir: dir, NodeID: 1})
+	_, err := backup.Restore(n.t.Context(), from, backup.RestoreOptions{FS: vfs.NewOS(), Dir: dir, NodeID: 1})
 	testkit.NoError(n.t, err)
 	n.start(dir)
 	n.current.Load().Key.Store(&adminKey)
 	n.current.Load().AwaitSigned()
-	if restored.Keys.IsFromBackup {
-		n.current.Load().Do("POST", "/v1/admin/checklist?mark=erasures", nil).WantStatus(200)
+	for _, mark := range []string{"erasures", "access", "holds"} {
+		n.current.Load().Do("POST", "/v1/admin/checklist?mark="+mark, nil).WantStatus(200)
 	}
 }
 

@@ -70,6 +70,7 @@ _FORMS: dict[str, Form] = {
     "/v1/index": _has_field("entries", "indexes"),
     "/v1/audits": _has_field("audits"),
     "DELETE /v1/admin/": _has_field("name"),
+    "/v1/admin/subjects/plaintext": _has_field("count"),
     "/v1/admin/subjects": _has_field("subject_id", "subjects"),
     "/v1/admin/expiry": _has_field("tenants", "paused"),
     "/v1/admin/tenants": _has_field("tenants", "prefixes", "erased"),

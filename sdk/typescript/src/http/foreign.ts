@@ -60,6 +60,7 @@ const FORMS: [string, Form][] = [
   ["/v1/index", hasField("entries", "indexes")],
   ["/v1/audits", hasField("audits")],
   ["DELETE /v1/admin/", hasField("name")],
+  ["/v1/admin/subjects/plaintext", hasField("count")],
   ["/v1/admin/subjects", hasField("subject_id", "subjects")],
   ["/v1/admin/tenants", hasField("tenants", "prefixes", "erased")],
   ["/v1/admin/expiry", hasField("tenants", "paused")],
