@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"bytes"
+
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/server/feed"
 	"github.com/scribe-ledger/scribe/internal/storage/index"

@@ -133,7 +133,10 @@ def test_invalid_options(options: dict[str, Any], proxy: Proxy) -> None:
 def test_partial_prefix(partial: str, client: Client, times: list[Any]) -> None:
     with pytest.raises(scribe.ServerError, match="unsafe_prefix"):
         client.evidence(partial)
-    assert client.evidence(partial, partial_prefix=True).claim.prefix == partial
+
+    claim = client.evidence(partial, partial_prefix=True).claim
+    assert isinstance(claim, scribe.EvidenceClaim)
+    assert claim.prefix == partial
 
 
 def test_untrusted_key(node: Node, evidence: EvidenceFile) -> None:

@@ -76,7 +76,7 @@ QUERIES: list[tuple[str, dict[str, Any], str]] = [
     ("by-customer", {"eq": 42, "filter": "cents < 1", "keys_only": True, "limit": 1}, "a"),
     ("by-customer", {"eq": 42, "as_of": 0}, "a"),
     ("by-customer", {"eq": 42, "as_of": LONG_AGO}, ""),
-    ("by-customer", {"eq": 42, "from_": "2027-01-01", "to": "2026-01-01"}, ""),
+    ("by-customer", {"eq": 42, "from_": "2027-01-01", "to": "2027-01-01"}, ""),
     ("by-customer", {"eq": ""}, "moved"),
     ("by-customer", {"eq": "é +&"}, "d"),
     ("by-cents", {"from_": 0, "to": Decimal("1.0"), "page_size": 1}, "c"),
@@ -90,6 +90,11 @@ QUERIES: list[tuple[str, dict[str, Any], str]] = [
 def test_queries(client: Client) -> None:
     for index, options, want in QUERIES:
         assert keys_of(client.query(index, allow_incomplete=True, **options)) == want, options
+
+
+def test_reversed_range(client: Client) -> None:
+    with pytest.raises(scribe.ServerError, match="ends before it starts"):
+        list(client.query("by-cents", from_=2, to=1))
 
 
 def test_asyncio_reads_the_past_from_before_the_index(node: Node, early: Receipt) -> None:
@@ -135,7 +140,7 @@ def test_other_lists_have_no_index_entries(client: Client) -> None:
     assert keys_of(client.watch(from_seq=0, limit=9)) == written
     definition = b"\xff" * 12 + b"\x00by-tag"
     assert (client.get(definition), list(client.history(definition))) == (None, [])
-    evidence = client.evidence(neighbors=True)
+    evidence = client.evidence(neighbors=True, partial_prefix=True)
     assert (len(evidence.records), evidence.neighbor_keys) == (6, [])
 
 

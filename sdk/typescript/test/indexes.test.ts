@@ -62,7 +62,7 @@ describe.each(["unverified", "verified"])("%s", (mode) => {
     ["by-customer", { eq: 42, filter: "cents < 1", keysOnly: true, limit: 1 }, "a"],
     ["by-customer", { eq: 42, asOf: 0 }, "a"],
     ["by-customer", { eq: 42, asOfTime: new Date(1000) }, ""],
-    ["by-customer", { eq: 42, from: "2027-01-01", to: "2026-01-01" }, ""],
+    ["by-customer", { eq: 42, from: "2027-01-01", to: "2027-01-01" }, ""],
     ["by-customer", { eq: "" }, "moved"],
     ["by-customer", { eq: "é +&" }, "d"],
     ["by-cents", { from: -5, to: 1, pageSize: 1 }, "a c"],
