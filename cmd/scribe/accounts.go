@@ -105,9 +105,9 @@ func newAccountsShowCommand(run *runner, out *printer) *cobra.Command {
 		Use:     "show [RECORDS]",
 		Aliases: []string{"list", "ls"},
 		Short:   "Print the rules of the books",
-		Long: `Show prints the rules of every book, or of the one with the prefix RECORDS, in the
-form that set reads. The list is not proven. To prove a book's rules, read the key
-RECORDS+rules with scribe get.`,
+		Long: `Show prints the rules of every book, or of the one with the prefix RECORDS. Set
+reads one book in this form. The list is not proven. To prove a book's rules, read
+the key RECORDS+rules with scribe get.`,
 		Example: `  scribe accounts show
   scribe accounts show transfers/ > rules.json`,
 		Args: cobra.MaximumNArgs(1),

@@ -35,6 +35,12 @@ func newAuditCLI(t *testing.T) (*ledgerServer, *testCLI) {
 		switch r.URL.Path {
 		case "/v1/proof/consistency":
 			fmt.Sscan(q.Get("from")+" "+q.Get("to"), &from, &to)
+			if to > l.size {
+				w.Header().Set("Content-Type", "application/problem+json")
+				w.WriteHeader(http.StatusBadRequest)
+				io.WriteString(w, `{"type":"urn:scribe:problem:bad_request","status":400,"code":"bad_request"}`)
+				return
+			}
 			leaves := l.leaves(to)
 			json.NewEncoder(w).Encode(map[string]any{"from": from, "to": to, "from_root": merkle.RootOf(leaves[:from]).String(),
 				"to_root": merkle.RootOf(leaves).String(), "proof": hexHashes(merkle.ConsistencyProof(from, to, nodeFunc(leaves)))})
@@ -117,6 +123,9 @@ func TestAuditSharesTheRememberedCheckpoint(t *testing.T) {
 			if out := c.mustRun("trust"); !strings.Contains(out, "9 entries") {
 				t.Errorf("the audit has not updated the checkpoint: %q", out)
 			}
+
+			l.size = 6
+			c.expect(exitBehind, "fewer than seen before", append(audit, "--detailed-exit-codes")...)
 
 			l.size, l.salt = 12, "!"
 			out := c.expect(exitCorrupt, "scribe trust forget", audit...)

@@ -51,6 +51,11 @@ func (a *Auditor) acceptCheckpoint(ctx context.Context, s Source, mayLag bool, r
 	verdict, step := decideAcceptance(&x.facts)
 	for verdict == undecided {
 		finding, err = x.runStep(ctx, step)
+		if step == stepPinProof && errors.Is(err, merkle.ErrRange) {
+			// The server lacks pinned entries. It may only lag, so this is no finding.
+			verdict = behind
+			break
+		}
 		if err != nil {
 			return nil, err
 		}

@@ -16,7 +16,8 @@ import (
 // need not be trusted.
 type Tree interface {
 	// Consistency returns the root of the first from entries and the proof that they are a prefix
-	// of the first to entries (RFC 6962 §2.1.2), for 0 < from <= to.
+	// of the first to entries (RFC 6962 §2.1.2), for 0 < from <= to. It returns merkle.ErrRange if the
+	// source has fewer than to entries.
 	Consistency(ctx context.Context, from, to uint64) (merkle.Hash, []merkle.Hash, error)
 }
 

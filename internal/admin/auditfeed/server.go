@@ -3,6 +3,7 @@ package auditfeed
 import (
 	"context"
 	"errors"
+	"fmt"
 	"iter"
 	"math/rand/v2"
 
@@ -74,6 +75,9 @@ func (s *Server) Consistency(ctx context.Context, from, to uint64) (merkle.Hash,
 	root, proof, err := s.Client.ConsistencyProof(ctx, from, to)
 	if client.Refused(err) { // A response that cannot be parsed, such as a proxy's page, says nothing about the ledger.
 		err = &client.ProtocolError{Path: "/v1/proof/consistency", Problem: err.Error()}
+	}
+	if client.IsCode(err, client.CodeBadRequest) { // The sizes are in order, so the server lacks the larger one.
+		err = fmt.Errorf("%w: %w", merkle.ErrRange, err)
 	}
 	return root, proof, err
 }

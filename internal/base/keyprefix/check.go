@@ -48,7 +48,7 @@ func Check(prefix string, use Use, isConfirmed bool) error {
 	case hasControlEnd:
 		return askConfirmation(onlyStrayKeys, prefix, "control character")
 	case endsInsideName:
-		return askConfirmation("the prefix %q also covers keys such as %q; end it with its separator, as in %q",
+		return askConfirmation("the prefix %q also covers keys such as %q; for only the keys below %[1]q, end it with its separator, as in %[3]q",
 			prefix, prefix+"1/", prefix+"/")
 	}
 	return nil
@@ -61,8 +61,13 @@ func askConfirmation(format string, args ...any) error {
 // EndsInvisibly reports whether text ends in a blank or a control character.
 func EndsInvisibly(text string) bool {
 	last, _ := utf8.DecodeLastRuneInString(text)
-	return isBlank(last) || unicode.IsControl(last)
+	return isInvisible(last)
 }
+
+// HasInvisibleEnd is like EndsInvisibly for both ends of text.
+func HasInvisibleEnd(text string) bool { return strings.TrimFunc(text, isInvisible) != text }
+
+func isInvisible(r rune) bool { return isBlank(r) || unicode.IsControl(r) }
 
 // isBlank reports whether r is white space or a format character, such as a zero-width space.
 func isBlank(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Cf, r) }

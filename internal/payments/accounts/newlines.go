@@ -9,19 +9,29 @@ import (
 )
 
 // CheckNewLines returns an error if a line of b probably matches other accounts than its author means: a
-// *keyprefix.Error unless isConfirmed is set, or a *Violation. It skips the lines whose prefix and suffix are
-// in the earlier version, which may be nil, so that the bounds of a stored book can always be changed.
+// *keyprefix.Error unless isConfirmed is set, or a *Violation. It accepts every mistake that the earlier
+// version has too, so that the bounds of a stored book can always be changed. earlier may be nil.
 //
 // These checks are not part of Parse, which must accept every document that a ledger has stored.
 func (b *Book) CheckNewLines(earlier *Book, isConfirmed bool) error {
 	for i := range b.Lines {
 		line := &b.Lines[i]
-		if earlier != nil && slices.ContainsFunc(earlier.Lines, line.hasSameKeys) {
+		isStored := earlier != nil && slices.ContainsFunc(earlier.Lines, line.hasSameKeys)
+
+		// Another line can make an account of a key that a stored line has always missed.
+		missed, isMissed := b.findMissedAccount(line)
+		wasMissed := isStored && earlier.hasUnit(missed)
+		if isMissed && !wasMissed {
+			return Violate(RuleDocument, line.Prefix, `line %d of "accounts" misses the account %q, because its suffix begins as its `+
+				"prefix ends; write the suffix as %q", i+1, missed, strings.TrimPrefix(missed, line.Prefix))
+		}
+		if isStored {
 			continue
 		}
 
-		if v := b.checkSuffix(i); v != nil {
-			return v
+		if keyprefix.HasInvisibleEnd(line.Suffix) {
+			return Violate(RuleDocument, line.Prefix, `line %d of "accounts" has the suffix %q, which begins or ends with a blank `+
+				"or a control character; remove it", i+1, line.Suffix)
 		}
 		if err := keyprefix.Check(line.Prefix, keyprefix.Selection, isConfirmed); err != nil {
 			return fmt.Errorf(`line %d of "accounts": %w`, i+1, err)
@@ -30,40 +40,26 @@ func (b *Book) CheckNewLines(earlier *Book, isConfirmed bool) error {
 	return nil
 }
 
-// checkSuffix rejects the line with index i if its suffix keeps it from the accounts that it seems to name.
-func (b *Book) checkSuffix(i int) *Violation {
-	line := &b.Lines[i]
-	if keyprefix.EndsInvisibly(line.Suffix) {
-		return Violate(RuleDocument, line.Prefix, `line %d of "accounts" has the suffix %q, but no new account can end in a blank `+
-			"or a control character; remove it", i+1, line.Suffix)
+// findMissedAccount returns an account that line seems to name, but that has other bounds than line states.
+// A line matches its suffix only after its prefix, so w/x/ with /eur misses w/x/eur.
+func (b *Book) findMissedAccount(line *Line) (key string, isFound bool) {
+	differs := func(stated, actual Bound) bool {
+		return stated != "" && stated != actual && (stated.IsSet() || actual.IsSet())
 	}
 
-	// A line matches its suffix only after its prefix, so w/x/ with /eur misses w/x/eur.
 	for shared := len(line.Suffix); shared > 0; shared-- {
 		if !strings.HasSuffix(line.Prefix, line.Suffix[:shared]) {
 			continue
 		}
 
-		rest := line.Suffix[shared:]
-		if missed := line.Prefix + rest; b.escapes(missed, line) {
-			return Violate(RuleDocument, line.Prefix, `line %d of "accounts" misses the account %q, because its prefix and its suffix `+
-				"both have %q; write the suffix as %q", i+1, missed, line.Suffix[:shared], rest)
+		key = line.Prefix + line.Suffix[shared:]
+		account := b.Account(key)
+		if b.hasUnit(key) && (differs(line.Min, account.Min) || differs(line.Max, account.Max)) {
+			return key, true
 		}
 	}
-	return nil
+	return "", false
 }
 
-// escapes reports whether key, which line does not match, is an account with other bounds than line states.
-// Only an account of a line with a shorter prefix counts. With the same prefix, as in wallets/ with /eur, the
-// suffix follows a name that the prefix leaves open.
-func (b *Book) escapes(key string, line *Line) bool {
-	isAccount := slices.ContainsFunc(b.Lines, func(wider Line) bool {
-		return wider.Unit != "" && len(wider.Prefix) < len(line.Prefix) && wider.matches(key)
-	})
-
-	account := b.Account(key)
-	differs := func(stated, actual Bound) bool {
-		return stated != "" && stated != actual && (stated.IsSet() || actual.IsSet())
-	}
-	return isAccount && (differs(line.Min, account.Min) || differs(line.Max, account.Max))
-}
+// hasUnit reports whether key is an account that a transfer can change.
+func (b *Book) hasUnit(key string) bool { return b.Account(key).Unit != "" }

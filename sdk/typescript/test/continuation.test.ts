@@ -282,6 +282,7 @@ describe("a restored ledger, behind a relay that drops positions", () => {
     rmSync(join(ledger.dir, "data"), { recursive: true });
     await ledger.scribe("restore", "backup", "data");
     await ledger.start();
+    await ledger.scribe(..."disaster done access --access-key-file admin".split(" "));
     await putDocuments(ledger, 9, "new");
   });
   afterAll(() => ledger.remove());

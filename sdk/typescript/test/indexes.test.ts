@@ -109,7 +109,7 @@ describe.each(["unverified", "verified"])("%s", (mode) => {
     const definition = Buffer.from("\xff".repeat(12) + "\0by-tag", "latin1");
     expect(await client().get(definition)).toBeNull();
     expect(await keysOf(client().history(definition))).toBe("");
-    const evidence = await client().evidence();
+    const evidence = await client().evidence({ partialPrefix: true });
     expect([evidence.records.length, evidence.neighborKeys]).toEqual([6, []]);
     const proof = await ledger.read("/v1/proof/range?limit=1000");
     const { entries } = await checkRange(proof, ledger.key);
