@@ -474,6 +474,11 @@ func (r *replayer) findGaps(ctx context.Context) (map[string]string, error) {
 		accessGap = "the list names no revocations, because it is from before release 0.11.0 or the first access key"
 	}
 
+	if erasureGap != "" || accessGap != "" {
+		// Such a list may name access keys that were revoked since, and which must not be created again.
+		r.result.NeedNewKey = nil
+	}
+
 	// A list that is older than the backup in one respect may lack later decisions of every kind.
 	common := cmp.Or(r.list.findDefect(), erasureGap)
 	gaps := map[string]string{checklist.ErasuresDone: common, checklist.AccessDone: cmp.Or(common, accessGap)}

@@ -119,7 +119,7 @@ type ErasureListOptions struct {
 //
 // It requires the admin or backup role. With [AccessKey.ManageSubjects], it writes a partial list.
 func (c *Client) WriteErasureList(ctx context.Context, to io.Writer, o ErasureListOptions) error {
-	w := &listWriter{to: bufio.NewWriter(to), lacking: o.Replaces.findErasures()}
+	w := &listWriter{to: bufio.NewWriter(to), lacking: o.Replaces.findDecisions()}
 	if err := c.visitSubjectPages(ctx, false, w.addPage); err != nil {
 		return err
 	}
@@ -137,7 +137,7 @@ type listWriter struct {
 	tail    listTail
 	pending *SubjectStatus
 	lines   int                       // written so far
-	lacking map[string]erasure.Status // the erasures of the replaced list that no page has had yet
+	lacking map[string]erasure.Status // the erasures and holds of the replaced list that no page has had yet
 }
 
 func (w *listWriter) addPage(page *subjectPage) bool {
@@ -151,7 +151,9 @@ func (w *listWriter) addPage(page *subjectPage) bool {
 
 		// A replay can postpone an expiry, so the generations of one are not compared.
 		current, listed := erasure.Status{Erased: s.ErasedThrough}, w.lacking[s.ID]
-		if current.WasErased() && (listed.IsExpiry() || current.Erased >= listed.Erased) {
+		hasErasure := current.WasErased() && (listed.IsExpiry() || current.Erased >= listed.Erased)
+		// A release leaves a status too, so any status shows that the ledger has known the hold.
+		if hasErasure || !listed.WasErased() {
 			delete(w.lacking, s.ID)
 		}
 	}
@@ -172,7 +174,7 @@ func (w *listWriter) checkReplaces(old *ErasureList) error {
 	if old == nil || w.err != nil {
 		return w.err
 	}
-	lacked := humanize.Count(len(w.lacking), "erasure", "erasures")
+	lacked := humanize.Count(len(w.lacking), "legal hold or erasure", "legal holds or erasures")
 	if len(w.lacking) == 0 {
 		// A replay records nothing about an access key that the backup never had, so revocations can stay
 		// missing afterwards.
@@ -231,19 +233,22 @@ type ErasureList struct {
 // Subjects returns the number of statuses in the list.
 func (l *ErasureList) Subjects() int { return len(l.statuses) }
 
-// findErasures returns the statuses of the erased subjects by id. l may be nil.
-func (l *ErasureList) findErasures() map[string]erasure.Status {
+// findDecisions returns the statuses of the erased and the held subjects by id. l may be nil.
+func (l *ErasureList) findDecisions() map[string]erasure.Status {
 	if l == nil {
 		return nil
 	}
-	erased := make(map[string]erasure.Status)
+	decided := make(map[string]erasure.Status)
 	for _, s := range l.statuses {
 		status := erasure.Status{Erased: s.ErasedThrough}
-		if status.WasErased() {
-			erased[s.ID] = status
+
+		// A tenant's hold leaves no status when it is released, so its absence shows nothing.
+		id, _ := erasure.ParseSubjectID(s.ID) // validated by ReadErasureList
+		if status.WasErased() || (s.Hold && !id.IsRetentionMarker()) {
+			decided[s.ID] = status
 		}
 	}
-	return erased
+	return decided
 }
 
 // ReadErasureList reads and validates the output of [Client.WriteErasureList] or of scribe subject list

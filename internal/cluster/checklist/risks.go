@@ -21,7 +21,8 @@ type KeyAge string
 const (
 	// KeysCurrent is the store that the ledger's erasures have reached.
 	KeysCurrent KeyAge = ""
-	// KeysUnknown is a store that is empty, unreadable or may be a copy. It may have or get older keys.
+	// KeysUnknown is a store that is empty or unreadable, may be a copy, or was down when the ledger was
+	// lost. It may have or get older keys.
 	KeysUnknown KeyAge = "unknown"
 	// KeysOld is a store whose owner was itself still withholding values.
 	KeysOld KeyAge = "old"

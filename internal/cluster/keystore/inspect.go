@@ -14,6 +14,8 @@ import (
 type Inspection struct {
 	Store    objstore.Store
 	LedgerID string
+	// Archives are the stores in which the lost cluster may have recorded an outage of the key store.
+	Archives []objstore.Store
 	// IsInDataDir indicates that the store may have been copied together with the data directory.
 	IsInDataDir bool
 	// HasStagedKeys indicates that the restore has brought keys, whose age it has recorded itself.
@@ -23,14 +25,21 @@ type Inspection struct {
 // Inspect returns whether the ledger's erasures have reached a key store. It changes nothing, and needs no
 // master key. With an error, it returns checklist.KeysUnknown.
 func Inspect(ctx context.Context, in Inspection) (checklist.KeyAge, error) {
-	owner, err := ownership.Read(ctx, in.Store)
-	if err != nil && !errors.Is(err, ownership.ErrNoRecord) {
+	owner, err := readOwner(ctx, in.Store)
+	if err != nil {
 		return checklist.KeysUnknown, err
 	}
 
 	isLedgersStore := owner.Kind == ownership.Keys && owner.Ledger == in.LedgerID
 	if isLedgersStore && owner.WithholdsValues {
 		return checklist.KeysOld, nil
+	}
+
+	for _, archive := range in.Archives {
+		last, err := readOwner(ctx, archive)
+		if err != nil || (last.Ledger == in.LedgerID && last.MissesErasures) {
+			return checklist.KeysUnknown, err
+		}
 	}
 
 	// The record alone proves nothing, because a running owner writes it into an emptied store too.
@@ -45,4 +54,13 @@ func Inspect(ctx context.Context, in Inspection) (checklist.KeyAge, error) {
 		return checklist.KeysCurrent, nil
 	}
 	return checklist.KeysUnknown, nil
+}
+
+// readOwner returns the zero Record for a store that has none.
+func readOwner(ctx context.Context, store objstore.Store) (ownership.Record, error) {
+	owner, err := ownership.Read(ctx, store)
+	if errors.Is(err, ownership.ErrNoRecord) {
+		return ownership.Record{}, nil
+	}
+	return owner, err
 }

@@ -61,6 +61,7 @@ func (n *Node) openOwners() {
 		},
 		IsVoid:          func(cluster string) bool { return n.failover.IsVoidCluster(cluster) },
 		WithholdsValues: n.WithholdsValues,
+		MissesErasures:  n.missesErasures,
 	}
 	period := ownership.MaxPeriod
 	if t := o.Tier; t != nil && t.Interval > 0 {

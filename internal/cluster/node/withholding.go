@@ -8,14 +8,15 @@ import (
 	"github.com/scribe-ledger/scribe/internal/cluster/checklist"
 	"github.com/scribe-ledger/scribe/internal/cluster/keystore"
 	"github.com/scribe-ledger/scribe/internal/storage/keybackup"
+	"github.com/scribe-ledger/scribe/internal/storage/ownership"
 )
 
 // A ledger that has gone back in time may lack an erasure. If its keys may be older than that erasure too,
 // it decrypts no value until an operator has made the mark checklist.ErasuresDone.
 //
 // The node decides that at its first start, from three records: the file with which a restore marks the
-// keys of a backup, the checklist that the ledger has inherited, and the key store's owner record. The new
-// checklist then carries the state to the members that join, and the owner record to a further restore.
+// keys of a backup, the checklist that the ledger has inherited, and the owner records of the stores. The new
+// checklist then carries the state to the members that join, and the owner records to a further restore.
 
 // inspectKeysTimeout limits how long a store that is down delays the first start.
 const inspectKeysTimeout = 10 * time.Second
@@ -33,8 +34,16 @@ func (o *Options) inspectKeys(ledgerID string) checklist.KeyAge {
 		defer cancel()
 	}
 
-	age, err := keystore.Inspect(ctx, keystore.Inspection{Store: o.KeyStore.Objects, LedgerID: ledgerID,
-		IsInDataDir: o.hasKeysInDataDir(), HasStagedKeys: keybackup.IsStaged(o.FS, o.Dir)})
+	in := keystore.Inspection{Store: o.KeyStore.Objects, LedgerID: ledgerID,
+		IsInDataDir: o.hasKeysInDataDir(), HasStagedKeys: keybackup.IsStaged(o.FS, o.Dir)}
+	if o.Tier != nil {
+		in.Archives = append(in.Archives, o.Tier.Store)
+	}
+	if o.RestoreSource != nil {
+		in.Archives = append(in.Archives, o.RestoreSource)
+	}
+
+	age, err := keystore.Inspect(ctx, in)
 	if err != nil {
 		o.Logger.Warn("cannot tell whether the key store has the latest erasures", "error", err)
 	}
@@ -55,6 +64,17 @@ func (n *Node) withholdForAddedKeys(ctx context.Context) error {
 		return nil
 	}
 	return n.addMark(ctx, checklist.Change{List: *list, Begins: !isRecorded}, checklist.KeysRestored)
+}
+
+// missesErasures implements ownership.Host.MissesErasures. An outage counts before its first erasure,
+// because the cluster may be lost right after it has acknowledged that erasure.
+func (n *Node) missesErasures() bool {
+	if n.owners.keys == nil {
+		return false
+	}
+	isDown := ownership.IsStoreFailure(n.owners.keys.State().Err)
+	hasFailedErasure := len(n.ledger.Erasure().Pending) > 0 && n.subjects.RecentFailure() != nil
+	return isDown || hasFailedErasure
 }
 
 // hasBackupKeys reports whether the restore's file is present and still counts.

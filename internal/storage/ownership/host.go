@@ -41,8 +41,8 @@ type Host struct {
 	Role func() Role
 	// Members returns the instances of the cluster's members.
 	Members func() []uint64
-	// WithholdsValues returns the value for Record.WithholdsValues.
-	WithholdsValues func() bool
+	// WithholdsValues and MissesErasures return the values for those fields of Record.
+	WithholdsValues, MissesErasures func() bool
 	// Root returns the ledger's size and root. RootAt returns merkle.ErrRange beyond that size.
 	Root   func() (uint64, merkle.Hash)
 	RootAt func(size uint64) (merkle.Hash, error)

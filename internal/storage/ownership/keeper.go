@@ -98,7 +98,8 @@ func (k *Keeper) isRenewalDue(s *State) bool {
 	if k.host.Role() != Leading {
 		return false
 	}
-	isOutdated := k.lacksDeclaration(&s.Record) || s.Record.WithholdsValues != k.host.WithholdsValues()
+	hasOldKeyState := s.Record.WithholdsValues != k.host.WithholdsValues() || s.Record.MissesErasures != k.host.MissesErasures()
+	isOutdated := k.lacksDeclaration(&s.Record) || hasOldKeyState
 	return isOutdated || k.host.Now().Sub(s.wroteAt) >= k.opts.Period
 }
 
@@ -253,7 +254,7 @@ func (k *Keeper) stamped(r Record) Record {
 	r.Kind, r.Ledger, r.Cluster = k.opts.Kind, k.host.LedgerID, k.host.ClusterID
 	r.Node, r.Place, r.Stopped = k.host.NodeID, k.host.Place, false
 	r.Members = k.host.Members()
-	r.WithholdsValues = k.host.WithholdsValues()
+	r.WithholdsValues, r.MissesErasures = k.host.WithholdsValues(), k.host.MissesErasures()
 	r.LeaseMillis, r.Size, r.Root = k.lease().Milliseconds(), size, root.String()
 	if k.lacksDeclaration(&r) {
 		r.Declaration = k.declaration()

@@ -77,6 +77,7 @@ func (w *world) start(m member) *member {
 		},
 		HasReplaced: func(c string) bool { return c == m.replaced }, IsVoid: func(string) bool { return false },
 		WithholdsValues: func() bool { return false },
+		MissesErasures:  func() bool { return false },
 	}, Options{Store: w.store, Kind: cmp.Or(m.kind, Keys), Admit: func(context.Context) (bool, error) { return false, nil }})
 	return &m
 }

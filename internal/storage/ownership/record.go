@@ -80,6 +80,8 @@ type Record struct {
 	// WithholdsValues indicates that the owner's subject keys come from a backup, and that it has not
 	// repeated the later erasures. A manifest cannot say so until the ledger has another segment.
 	WithholdsValues bool `json:"withholds_values,omitempty"`
+	// MissesErasures indicates that the owner cannot use its key store, so an erasure may be in the ledger only.
+	MissesErasures bool `json:"misses_erasures,omitempty"`
 	// Size and Root are that member's position in the ledger.
 	Size uint64 `json:"tree_size,omitempty"`
 	Root string `json:"root,omitempty"`

@@ -307,6 +307,33 @@ func TestLaterStartBeginsNoRestriction(t *testing.T) {
 	i.wantStatus("app", "GET", "people/bob", 200)
 }
 
+// TestPendingErasureIsNotUndone loses a ledger whose erasure has never reached the key store.
+func TestPendingErasureIsNotUndone(t *testing.T) {
+	t.Parallel()
+	i := newIncident(t, wayBack{})
+	i.MustRun("put", "people/ann", "Ann Lee", "--subject", "ann")
+	i.publish()
+
+	// A file in the folder's place fails every request.
+	away := filepath.Join(t.TempDir(), "away")
+	testkit.NoError(t, os.Rename(i.keyStore, away))
+	e2e.SaveText(t, i.keyStore, "")
+	i.MustRun("erase", "ann", "--yes")
+	e2e.Eventually(t, func() string {
+		record, err := os.ReadFile(filepath.Join(i.archive, "owner"))
+		if !strings.Contains(string(record), "misses_erasures") {
+			return fmt.Sprint("the archive's record is ", string(record), err)
+		}
+		return ""
+	})
+	i.node.Kill()
+
+	testkit.NoError(t, os.Remove(i.keyStore))
+	testkit.NoError(t, os.Rename(away, i.keyStore))
+	i.start(i.restore(i.archive))
+	i.wantStatus("alice", "GET", "people/ann", 503)
+}
+
 // TestLostKeyStoreWithholdsNothing refills the key store of a ledger that has all its erasures.
 func TestLostKeyStoreWithholdsNothing(t *testing.T) {
 	t.Parallel()

@@ -70,7 +70,7 @@ func TestRestoreWithholdsValuesUntilReplay(t *testing.T) {
 	second := t.TempDir()
 	r.CLI(0, "backup", second)
 	wantOutput(r, 0, "withheld", "disaster")
-	wantOutput(r, 1, "1 erasure that this ledger lacks", "subject", "list", "-o", l.list)
+	wantOutput(r, 1, "1 legal hold or erasure that this ledger lacks", "subject", "list", "-o", l.list)
 
 	r.Stop()
 	r = e2e.Start(t, options)
@@ -221,4 +221,19 @@ func TestErasureFailsForPlaintextAfterSavingItsReceipt(t *testing.T) {
 	wantOutput(l.Process, 1, "--accept-plaintext", "erase", "bob", "--yes", "-o", receipt)
 	wantOutput(l.Process, 0, "verified: ", "verify", "--proof", receipt, "--verifier-key", l.VerifierKey())
 	wantOutput(l.Process, 0, "1 version in plaintext", "erase", "bob", "--yes", "--accept-plaintext")
+}
+
+func TestListWithALostHoldIsNotReplaced(t *testing.T) {
+	t.Parallel()
+	l := newLostLedger(t)
+	l.CLI(0, "backup", l.backup)
+	l.CLI(0, "subject", "hold", "bob")
+	l.CLI(0, "subject", "list", "-o", l.list)
+
+	r := e2e.Start(t, l.restore())
+	wantOutput(r, 1, "1 legal hold or erasure that this ledger lacks", "subject", "list", "-o", l.list)
+
+	// The original has released the hold, and so may drop it from the list.
+	l.CLI(0, "subject", "release", "bob")
+	l.CLI(0, "subject", "list", "-o", l.list)
 }
