@@ -111,7 +111,7 @@ func (r *evidenceRequest) checkPrefix(q *query) error {
 
 	selectsAll := r.claim.Prefix == "" && r.claim.Start == "" && r.claim.End == ""
 	if selectsAll && !isConfirmed {
-		return &keyprefix.Error{Detail: "an empty prefix, as after an unset variable, puts all keys into the file; give it a value", CanConfirm: true}
+		return &keyprefix.Error{Detail: "an empty prefix, as from an unset shell variable, puts all keys into the file; give it a value", CanConfirm: true}
 	}
 	return keyprefix.Check(r.claim.Prefix, keyprefix.Selection, isConfirmed)
 }

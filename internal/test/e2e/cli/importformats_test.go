@@ -41,7 +41,7 @@ func TestFileNameSelectsFormat(t *testing.T) {
 func TestImportTypesFillIndex(t *testing.T) {
 	d := e2e.NewWorkspace(t)
 	d.WantOutput(`printf 'id;net, EUR;n\n07;1,5;70,25\n' > a.csv; scribe import a.csv --key 'pay/{id}'`, "--infer-types")
-	for _, command := range []string{"add n --prefix pay/ --field n:number", "status", "query n --from 10"} {
+	for _, command := range []string{"add n --prefix pay/ --field n:number", "status", "query n --from 10 --allow-incomplete"} {
 		d.WantOutput("scribe index "+command, "index n matches no document")
 	}
 	d.WantOutput("scribe import a.csv --key 'pay/{id}' --types 'net, EUR:number,n:number'; scribe get pay/07",

@@ -80,6 +80,7 @@ func TestRevocationsReachTheArchive(t *testing.T) {
 		p.Kill()
 	}
 	restored := e2e.Start(t, e2e.Options{Args: []string{"--restore-from", store}})
+	k.MustRun("disaster", "done", "access", "--endpoint", restored.Addr)
 	restored.AwaitStatus(k.Secret("rotated"), 200)
 	for _, old := range []string{revoked, rotated, ""} {
 		restored.AwaitStatus(old, 401)

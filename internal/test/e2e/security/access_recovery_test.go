@@ -92,6 +92,7 @@ func TestAccessKeysSurviveNodeLoss(t *testing.T) {
 
 	k.MustRun("tier")
 	restored := e2e.Start(t, e2e.Options{Env: append(e2e.SmallFiles(), "SCRIBE_LOG_LEVEL=trace"), Args: []string{"--restore-from", store}})
+	k.MustRun("disaster", "done", "access", "--endpoint", restored.Addr)
 	knows(restored, "restored")
 	k.Use(k.Secret("admin"))
 	restored.Key.Store(fresh.Key.Load())
