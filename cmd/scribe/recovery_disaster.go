@@ -86,7 +86,7 @@ func (dc *disasterCmd) show(ctx context.Context, c *client.Client, _ []string) e
 		return err
 	}
 	if s.Checklist == nil {
-		return dc.out.printResult(struct{}{}, "this node knows of no restore, recovery or failover")
+		return dc.out.printResult(struct{}{}, "this node knows of no restore or recovery")
 	}
 	return dc.print(*s.Checklist)
 }
