@@ -12,10 +12,11 @@ export COMPAT_PROGRAMS=$PWD/.bin TEST_SCRIBE_NODE=$PWD/.bin/scribe-node
 go build -o .bin/released/ ./cmd/scribe
 cp "$programs/scribe-node" .bin/
 
-# A restore writes a node's data directory, so it needs a program that knows the node's formats.
+# A restore writes a node's data directory, so it needs a program that knows the node's formats. The
+# steps that follow it need one that knows the node's checklist.
 cat >.bin/scribe <<END
 #!/bin/sh
-if [ "\$1" = restore ]; then exec "$programs/scribe" "\$@"; fi
+if [ "\$1" = restore ] || [ "\$1" = disaster ]; then exec "$programs/scribe" "\$@"; fi
 exec "$PWD/.bin/released/scribe" "\$@"
 END
 chmod +x .bin/scribe
