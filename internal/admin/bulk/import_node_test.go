@@ -109,7 +109,7 @@ func TestImportAndExport(t *testing.T) {
 	wantResult(table+"8,alice\n", reviving, bulk.Result{Unchanged: 2, Added: 1}, "")
 
 	// Neither a deleted key nor a new one brings the subject back.
-	_, err = c.Erase(ctx, client.Subject{Name: "alice"})
+	_, err = c.EraseWithOptions(ctx, client.Subject{Name: "alice"}, client.EraseOptions{AcceptPlaintext: true})
 	testkit.NoError(t, err)
 	_, err = c.Delete(ctx, "p/8", client.DeleteOptions{})
 	testkit.NoError(t, err)

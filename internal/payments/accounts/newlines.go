@@ -43,6 +43,10 @@ func (b *Book) CheckNewLines(earlier *Book, isConfirmed bool) error {
 // findMissedAccount returns an account that line seems to name, but that has other bounds than line states.
 // A line matches its suffix only after its prefix, so w/x/ with /eur misses w/x/eur.
 func (b *Book) findMissedAccount(line *Line) (key string, isFound bool) {
+	if line.Suffix == "" || !b.mayNameOwner(line) {
+		return "", false
+	}
+
 	differs := func(stated, actual Bound) bool {
 		return stated != "" && stated != actual && (stated.IsSet() || actual.IsSet())
 	}
@@ -59,6 +63,15 @@ func (b *Book) findMissedAccount(line *Line) (key string, isFound bool) {
 		}
 	}
 	return "", false
+}
+
+// mayNameOwner reports whether the prefix of line may end with an owner's name. A topmost prefix, as in
+// wallets/ with /eur, leaves that name open, so nobody takes the line for the account wallets/eur.
+func (b *Book) mayNameOwner(line *Line) bool {
+	separator := line.Suffix[:1]
+	isNested := strings.Contains(strings.TrimRight(line.Prefix, separator), separator)
+	narrowsAnother := !slices.Contains(b.Prefixes(), line.Prefix)
+	return isNested || narrowsAnother
 }
 
 // hasUnit reports whether key is an account that a transfer can change.
