@@ -197,5 +197,6 @@ func (h *history) checkThinLedger() {
 	restored.addMember(disk.Inside("data"), disk.Enter, "--restore-from", restored.Archive())
 	restored.awaitSettled()
 	restored.awaitHealth()
+	restored.scribe("admin", "disaster", "done", "access")
 	restored.repeatOldPayments(restored.members[0])
 }

@@ -126,6 +126,7 @@ func (c *cluster) restoreFromArchive() *cluster {
 	restored.scribe("", "restore", c.Archive(), dir)
 	restored.addMember(dir, nil)
 	restored.awaitHealth()
+	restored.scribe("admin", "disaster", "done", "access")
 	return restored
 }
 
