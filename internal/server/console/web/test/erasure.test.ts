@@ -126,7 +126,6 @@ test("a missing subject key fails only its entry", async () => {
   await post("keystore/sweep");
   await expectMarked("Subject key missing", "true,", "", "view=changes", "filter=a%20==%201");
   await button(page, "Evidence").click();
-  await page.getByLabel("Include those keys").check();
   await button(page, "Continue").click();
   await seeText(page, /entry \d+.*request evidence without values/);
   await field(page, "Include the values").uncheck();
