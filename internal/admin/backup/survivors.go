@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/dial"
@@ -51,13 +52,33 @@ func (o *RestoreOptions) findSurvivors(ctx context.Context, backup objstore.Stor
 			s.Problems = append(s.Problems, &SurvivorError{Store: store.Name(), Err: err})
 		}
 	}
+
+	archives := []objstore.Store{backup}
 	if o.Archive != nil && absoluteName(o.Archive.Name()) != absoluteName(backup.Name()) {
+		archives = append(archives, o.Archive)
 		note(o.Archive, archive.Follow(ctx, o.Archive, func() error { return s.examineArchive(ctx, o.Archive, backup, p) }))
 	}
 	if o.KeyStore != nil {
 		note(o.KeyStore, s.examineKeyStore(ctx, o.KeyStore, p.Identity.LedgerID))
 	}
+
+	// The node checks only its own archive, which may be a new one.
+	if s.hasCurrentKeys && mayMissErasures(ctx, archives, p.Identity.LedgerID) {
+		s.hasCurrentKeys = false
+	}
 	return s
+}
+
+// mayMissErasures reports whether one of the archives records an outage of the key store, or cannot be read.
+func mayMissErasures(ctx context.Context, archives []objstore.Store, ledgerID string) bool {
+	ctx, cancel := dial.WithTimeout(ctx, survivorTimeout)
+	defer cancel()
+
+	return slices.ContainsFunc(archives, func(store objstore.Store) bool {
+		missesErasures, err := ownership.MissesErasures(ctx, store, ledgerID)
+		isUnreadable := err != nil && !errors.Is(err, objstore.ErrNoBucket)
+		return missesErasures || isUnreadable
+	})
 }
 
 // outage returns the first problem that may end by itself, or nil.

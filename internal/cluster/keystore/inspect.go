@@ -25,8 +25,8 @@ type Inspection struct {
 // Inspect returns whether the ledger's erasures have reached a key store. It changes nothing, and needs no
 // master key. With an error, it returns checklist.KeysUnknown.
 func Inspect(ctx context.Context, in Inspection) (checklist.KeyAge, error) {
-	owner, err := readOwner(ctx, in.Store)
-	if err != nil {
+	owner, err := ownership.Read(ctx, in.Store)
+	if err != nil && !errors.Is(err, ownership.ErrNoRecord) {
 		return checklist.KeysUnknown, err
 	}
 
@@ -36,8 +36,8 @@ func Inspect(ctx context.Context, in Inspection) (checklist.KeyAge, error) {
 	}
 
 	for _, archive := range in.Archives {
-		last, err := readOwner(ctx, archive)
-		if err != nil || (last.Ledger == in.LedgerID && last.MissesErasures) {
+		missesErasures, err := ownership.MissesErasures(ctx, archive, in.LedgerID)
+		if err != nil || missesErasures {
 			return checklist.KeysUnknown, err
 		}
 	}
@@ -54,13 +54,4 @@ func Inspect(ctx context.Context, in Inspection) (checklist.KeyAge, error) {
 		return checklist.KeysCurrent, nil
 	}
 	return checklist.KeysUnknown, nil
-}
-
-// readOwner returns the zero Record for a store that has none.
-func readOwner(ctx context.Context, store objstore.Store) (ownership.Record, error) {
-	owner, err := ownership.Read(ctx, store)
-	if errors.Is(err, ownership.ErrNoRecord) {
-		return ownership.Record{}, nil
-	}
-	return owner, err
 }

@@ -122,6 +122,16 @@ func Read(ctx context.Context, s objstore.Store) (Record, error) {
 	return r, nil
 }
 
+// MissesErasures reports whether an archive records that the ledger could not use its key store. An
+// erasure may then be in neither store.
+func MissesErasures(ctx context.Context, archive objstore.Store, ledgerID string) (bool, error) {
+	r, err := Read(ctx, archive)
+	if errors.Is(err, ErrNoRecord) {
+		return false, nil
+	}
+	return r.Ledger == ledgerID && r.MissesErasures, err
+}
+
 // Write replaces was, which Read or Write returned, with next. It returns the stored record, or
 // objstore.ErrChanged if another writer came first.
 func Write(ctx context.Context, s objstore.Store, was, next Record) (Record, error) {

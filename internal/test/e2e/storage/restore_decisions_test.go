@@ -126,6 +126,11 @@ var waysBack = []wayBack{{
 	goBack:         func(i *incident) { i.start(i.restore(i.archive)) },
 	hasCurrentKeys: true,
 }, {
+	name:           "archive with its key store, moved to new stores",
+	keep:           (*incident).publish,
+	goBack:         func(i *incident) { i.move(i.archive) },
+	hasCurrentKeys: true,
+}, {
 	name: "archive with its key store, which then gets a backup's keys",
 	keep: func(i *incident) { i.publish(); i.backUp() },
 	goBack: func(i *incident) {
@@ -313,6 +318,7 @@ func TestPendingErasureIsNotUndone(t *testing.T) {
 	i := newIncident(t, wayBack{})
 	i.MustRun("put", "people/ann", "Ann Lee", "--subject", "ann")
 	i.publish()
+	i.MustRun("backup", i.backup, "--no-subject-keys")
 
 	// A file in the folder's place fails every request.
 	away := filepath.Join(t.TempDir(), "away")
@@ -330,6 +336,13 @@ func TestPendingErasureIsNotUndone(t *testing.T) {
 
 	testkit.NoError(t, os.Remove(i.keyStore))
 	testkit.NoError(t, os.Rename(away, i.keyStore))
+
+	for _, source := range []string{i.archive, i.backup} {
+		i.move(source)
+		i.wantStatus("alice", "GET", "people/ann", 503)
+		i.node.Stop()
+	}
+
 	i.start(i.restore(i.archive))
 	i.wantStatus("alice", "GET", "people/ann", 503)
 }
@@ -418,6 +431,13 @@ func (i *incident) restore(source string, flags ...string) string {
 	dir := i.T.TempDir()
 	i.MustRun(append([]string{"restore", source, dir}, flags...)...)
 	return dir
+}
+
+// move restores with a copy of the surviving keys, and starts a node that knows none of the former stores.
+func (i *incident) move(source string) {
+	dir := i.T.TempDir()
+	e2e.WantOutput(i.T, i.env, 0, "restore "+source+" "+dir)
+	i.start(dir, i.newStores()...)
 }
 
 // retry repeats a command that may have to wait for a leader, or for the takeover of a store.
