@@ -1,10 +1,13 @@
 package accounts
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
 	"encoding/json/v2"
 	"slices"
 	"strings"
 
+	"github.com/scribe-ledger/scribe/internal/payments/terms"
 	"github.com/scribe-ledger/scribe/internal/payments/transfer"
 )
 
@@ -21,8 +24,27 @@ const (
 type Book struct {
 	Records string `json:"records"`
 	Lines   []Line `json:"accounts"`
+	// DecidedBy is DecidedByNode, or "" if each request must state the bounds of its accounts.
+	DecidedBy string `json:"decided_by,omitempty"`
+	// TermsBy and ForceBy name the access keys, besides admins, that may change terms and force a debit.
+	TermsBy []string `json:"terms_by,omitempty"`
+	ForceBy []string `json:"force_by,omitempty"`
 	// SetBy is the access key that has declared this version, or "" in an unprotected ledger.
 	SetBy string `json:"set_by,omitempty"`
+}
+
+// DecidedByNode marks a book whose bounds and terms the node applies.
+const DecidedByNode = "node"
+
+// IsDecidedByNode reports whether the node applies the bounds and the terms of b, which may be nil.
+func (b *Book) IsDecidedByNode() bool { return b != nil && b.DecidedBy == DecidedByNode }
+
+// Version identifies the rules of b, whoever has declared them.
+func (b *Book) Version() string {
+	rules := *b
+	rules.SetBy = ""
+	sum := sha256.Sum256(rules.Encode())
+	return hex.EncodeToString(sum[:8])
 }
 
 // A Line states the unit or the bounds of the accounts whose keys have its prefix and its suffix.
@@ -38,7 +60,7 @@ type Line struct {
 type Bound string
 
 // Unbounded lifts the bound of a less specific line.
-const Unbounded Bound = "none"
+const Unbounded Bound = terms.None
 
 // IsSet reports whether b is a number.
 func (b Bound) IsSet() bool { return b != "" && b != Unbounded }
@@ -48,6 +70,9 @@ type Account struct {
 	Unit     string // "" if the key cannot take part in a transfer
 	Min, Max Bound
 }
+
+// Bounds returns the bounds of a.
+func (a Account) Bounds() terms.Bounds { return terms.ParseBounds(string(a.Min), string(a.Max)) }
 
 // Encode returns the stored form of b.
 func (b *Book) Encode() []byte {

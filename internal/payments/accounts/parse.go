@@ -21,6 +21,7 @@ const (
 	MaxLines         = 512
 	maxPrefixBytes   = 512 // also of a suffix
 	maxUnitBytes     = 64
+	maxNames         = 64 // in terms_by, and in force_by
 )
 
 // ErrTooLarge is the error of a document above MaxDocumentBytes.
@@ -32,6 +33,11 @@ func Parse(text []byte) (*Book, error) {
 	if err := decode(text, b); err != nil {
 		return nil, err
 	}
+
+	// A request can leave decided_by to the earlier version, so only a complete book has this check.
+	if len(b.TermsBy)+len(b.ForceBy) > 0 && !b.IsDecidedByNode() {
+		return nil, Violate(RuleDocument, b.Records, `"terms_by" and "force_by" need "decided_by":%q`, DecidedByNode)
+	}
 	return b, nil
 }
 
@@ -40,6 +46,26 @@ type Request struct {
 	Book
 	// PartialPrefix confirms the prefixes of the new lines; see Book.CheckNewLines.
 	PartialPrefix bool `json:"partial_prefix"`
+	// BaseVersion is the Book.Version of the rules that the admin has edited, or "".
+	BaseVersion string `json:"version"`
+}
+
+// Complete returns the book that r declares. The fields that r omits keep their values in the earlier
+// version, which may be nil, so that a client which does not know a field cannot remove it.
+func (r *Request) Complete(earlier *Book) *Book {
+	b := r.Book
+	if earlier == nil {
+		return &b
+	}
+
+	b.DecidedBy = cmp.Or(b.DecidedBy, earlier.DecidedBy)
+	if b.TermsBy == nil {
+		b.TermsBy = earlier.TermsBy
+	}
+	if b.ForceBy == nil {
+		b.ForceBy = earlier.ForceBy
+	}
+	return &b
 }
 
 // ParseRequest is like Parse for a Request.
@@ -78,8 +104,8 @@ func explainJSON(err error) string {
 	case !ok || e.JSONPointer == "":
 		return `the document must be a JSON object with the fields "records" and "accounts"`
 	case errors.Is(e.Err, json.ErrUnknownName):
-		return fmt.Sprintf(`the field %s is unknown; a document has "records" and "accounts", and each line of `+
-			`"accounts" has "prefix", "suffix", "unit", "min" and "max"`, e.JSONPointer)
+		return fmt.Sprintf(`the field %s is unknown; a document has "records", "accounts", "decided_by", "terms_by", `+
+			`"force_by" and "version", and each line of "accounts" has "prefix", "suffix", "unit", "min" and "max"`, e.JSONPointer)
 	case errors.Is(e.Err, errBound):
 		return fmt.Sprintf("the field %s %v", e.JSONPointer, errBound)
 	default:
@@ -115,6 +141,14 @@ func (b *Book) validate() *Violation {
 	}
 	if len(b.Lines) == 0 || len(b.Lines) > MaxLines {
 		return Violate(RuleDocument, b.Records, `"accounts" must have 1 to %d lines`, MaxLines)
+	}
+	if b.DecidedBy != "" && !b.IsDecidedByNode() {
+		return Violate(RuleDocument, b.Records, `"decided_by" must be %q, or absent`, DecidedByNode)
+	}
+	for _, names := range [][]string{b.TermsBy, b.ForceBy} {
+		if len(names) > maxNames || slices.Contains(names, "") {
+			return Violate(RuleDocument, b.Records, `"terms_by" and "force_by" each list the names of at most %d access keys`, maxNames)
+		}
 	}
 
 	for i := range b.Lines {
@@ -181,6 +215,10 @@ func (b *Book) checkAgainstEarlierLines(i int) *Violation {
 // could free a balance from the rules, or turn euros into dollars.
 func (b *Book) CheckChange(next *Book) error {
 	const remedy = "to do that, drop the book and declare it again"
+	if b.IsDecidedByNode() && !next.IsDecidedByNode() {
+		return Violate(RuleChange, b.Records, "the new rules remove decided_by, and with it every freeze and limit; %s", remedy)
+	}
+
 	for i := range b.Lines {
 		old := &b.Lines[i]
 		if !next.IsAccountKey(old.Prefix) {

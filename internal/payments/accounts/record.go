@@ -6,11 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/scribe-ledger/scribe/internal/payments/terms"
 	"github.com/scribe-ledger/scribe/internal/payments/transfer"
 )
-
-// maxKeyBytes is the API's limit for a key.
-const maxKeyBytes = 4096
 
 // CheckRecord returns the first rule that a valid record under a key of b breaks, or nil. If the record
 // is a closing, reservation is the record under [ReservationKey], or nil if there is none.
@@ -38,19 +36,54 @@ func (b *Book) CheckRecord(key string, r, reservation *transfer.Record) *Violati
 	return b.checkSums(key, r.Adds)
 }
 
-// chosenAdds returns the applied adds of r that its caller has chosen. The other adds of a hold have the form
-// that package transfer prescribes.
+// chosenAdds returns the adds of r that its caller has chosen, if r is applied.
 func chosenAdds(r *transfer.Record) []transfer.Add {
-	switch {
-	case r.Outcome == transfer.Declined:
+	if r.Outcome == transfer.Declined {
 		return nil
-	case r.IsReservation():
-		return r.Adds[:1]
-	case r.IsClosing():
-		// Returned money is exempt from the rules of its account, which could otherwise strand it.
-		return r.Payments()
 	}
-	return r.Adds
+	first, end := r.ChosenAdds()
+	return r.Adds[first:end]
+}
+
+// LimitsOf returns what b says about add i of a valid record. The node must decide b.
+func (b *Book) LimitsOf(r *transfer.Record, i int) terms.Limits {
+	first, end := r.ChosenAdds()
+	if i < first || i >= end {
+		return terms.Limits{IsExempt: true}
+	}
+	return terms.Limits{Rules: b.Account(r.Adds[i].Key).Bounds(), IsForced: r.Adds[i].Force}
+}
+
+// A Writer is the access key of a write.
+type Writer struct {
+	Name    string
+	IsAdmin bool // it has the role admin, or the ledger is unprotected
+}
+
+// CheckForce returns a violation if r forces a debit, and w may not. The node must decide b.
+func (b *Book) CheckForce(r *transfer.Record, w Writer) *Violation {
+	i := slices.IndexFunc(r.Adds, func(add transfer.Add) bool { return add.Force })
+	if i < 0 || w.IsAdmin || slices.Contains(b.ForceBy, w.Name) {
+		return nil
+	}
+	return Violate(RuleForceBy, r.Adds[i].Key, "the access key %s may not force a debit; an admin can add it to force_by in the rules", w.Name)
+}
+
+// CheckTermsChange returns a violation unless w may change the terms of a key. b is its book, or nil.
+func (b *Book) CheckTermsChange(key string, w Writer) *Violation {
+	switch {
+	case b == nil || b.IsRecordKey(key):
+		return Violate(RuleDecidedBy, key, "only an account of a book has terms; see scribe accounts show")
+	case !b.IsDecidedByNode():
+		return Violate(RuleDecidedBy, key, "%s", needsConversion("terms"))
+	case !w.IsAdmin && !slices.Contains(b.TermsBy, w.Name):
+		return Violate(RuleTermsBy, key, "the access key %s may not change terms; an admin can add it to terms_by in the rules", w.Name)
+	}
+	return nil
+}
+
+func needsConversion(feature string) string {
+	return `only a book that the node decides has ` + feature + `; an admin converts a book by adding "decided_by":"node" to its rules`
 }
 
 // ReservationKey returns the key of the reservation that a closing under key belongs to.
@@ -67,7 +100,7 @@ func (b *Book) checkRecordKey(key string, r *transfer.Record) *Violation {
 		// Any other record there would keep the hold from ever being closed.
 		return Violate(RuleHold, key, "a key that ends in %s is for the capture or the void of a hold, and for nothing else",
 			transfer.CloseSuffix)
-	case r.IsReservation() && len(key+transfer.CloseSuffix+transfer.DataSuffix) > maxKeyBytes:
+	case r.IsReservation() && len(key+transfer.CloseSuffix+transfer.DataSuffix) > transfer.MaxKeyBytes:
 		return Violate(RuleHold, key, "the key leaves no space for the suffix of its capture or void; choose a shorter id")
 	}
 	return nil
@@ -101,6 +134,8 @@ func (b *Book) checkAdd(add *transfer.Add) *Violation {
 	switch {
 	case account.Unit == "":
 		return Violate(RuleUnit, add.Key, "the book of %q gives this key no unit, so it is not one of its accounts", b.Records)
+	case b.IsDecidedByNode():
+		// Applying the write enforces the bounds.
 	case direction < 0 && account.Min.IsSet() && (add.Min == "" || compare(add.Min, string(account.Min)) < 0):
 		return Violate(RuleMinimum, add.Key, "a debit of this account must state a minimum of at least %s", account.Min)
 	case direction > 0 && account.Max.IsSet() && (add.Max == "" || compare(add.Max, string(account.Max)) > 0):

@@ -14,11 +14,16 @@ const (
 	RuleUnit          Rule = "unit"           // every add is to an account of the book that has a unit
 	RuleAccountName   Rule = "account_name"   // a new account does not end in a blank or a control character
 	RuleBalanced      Rule = "balanced"       // the adds sum to 0 in each unit
-	RuleMinimum       Rule = "minimum"        // a debit states its account's minimum
-	RuleMaximum       Rule = "maximum"        // a credit states its account's maximum
+	RuleMinimum       Rule = "minimum"        // a debit states or keeps its account's minimum
+	RuleMaximum       Rule = "maximum"        // a credit states or keeps its account's maximum
 	RuleHold          Rule = "hold"           // only holds change held amounts, and a closing matches its reservation
 	RuleBookRequired  Rule = "book_required"  // a hold is in a book
 	RuleExpiryPaused  Rule = "expiry_paused"  // no hold expires while captures may be missing
+	RuleDecidedBy     Rule = "decided_by"     // terms and force need a book that the node decides, where only it stores records
+	RuleTerms         Rule = "terms"          // a transfer keeps the terms, and no account with held money is closed or deleted
+	RuleTermsBy       Rule = "terms_by"       // only the named access keys and admins change terms
+	RuleForceBy       Rule = "force_by"       // only the named access keys and admins force a debit
+	RuleDecline       Rule = "decline"        // a decline is true at its seq
 )
 
 // The rules for declaring, changing or dropping a book.
@@ -26,6 +31,7 @@ const (
 	RuleDocument     Rule = "document"      // the document is well-formed and consistent
 	RuleOverlap      Rule = "overlap"       // a book shares no key with another book, the ledger or a second tenant
 	RuleChange       Rule = "change"        // a change keeps every account and its unit
+	RuleVersion      Rule = "version"       // a change is based on the current rules
 	RuleOpeningState Rule = "opening_state" // the existing keys can be a book's
 	RuleOpenHolds    Rule = "open_holds"    // a book with an open hold is not dropped
 )

@@ -21,13 +21,29 @@ func IsBalance(contentType string) bool {
 // IsCommitted reports whether contentType is that of a balance with a commitment.
 func IsCommitted(contentType string) bool { return strings.HasPrefix(contentType, committedPrefix) }
 
-// WithoutCommitment returns the content type with which a put can copy a value of the given type.
-// Only an add can write a commitment.
-func WithoutCommitment(contentType string) string {
-	if IsCommitted(contentType) {
-		return ContentType
+// CutParameters splits the content type of a balance, or of its copy, before the parameters that follow any
+// commitment. Those hold the account's terms. Any other content type has no such parameters.
+func CutParameters(contentType string) (start, parameters string) {
+	if !strings.HasPrefix(contentType, ContentType+";") {
+		return contentType, ""
 	}
-	return contentType
+
+	end := len(ContentType)
+	if IsCommitted(contentType) {
+		commitment, _, _ := strings.Cut(contentType[len(committedPrefix):], ";")
+		end = len(committedPrefix) + len(commitment)
+	}
+	return contentType[:end], contentType[end:]
+}
+
+// WithoutCommitment returns the content type with which a put can copy a value of the given type. Only an
+// add can write a commitment. The copy keeps the account's terms.
+func WithoutCommitment(contentType string) string {
+	if !IsCommitted(contentType) {
+		return contentType
+	}
+	_, parameters := CutParameters(contentType)
+	return ContentType + parameters
 }
 
 // A Request is what the record of an add commits to. It omits the other operations of the batch,
@@ -51,6 +67,7 @@ func (r *Request) Commit(salt [SaltBytes]byte) string {
 
 // IsCommittedBy reports whether contentType commits to r.
 func (r *Request) IsCommittedBy(contentType string) bool {
+	contentType, _ = CutParameters(contentType)
 	b, err := base64.RawURLEncoding.DecodeString(strings.TrimPrefix(contentType, committedPrefix))
 	return err == nil && len(b) == 2*SaltBytes && r.Commit([SaltBytes]byte(b)) == contentType
 }

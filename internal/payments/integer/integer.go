@@ -13,7 +13,7 @@ import (
 const (
 	// ContentType is that of the put that an add appends.
 	ContentType = "application/json;kind=balance"
-	// TransferContentType is that of the record that a client stores for a transfer between balances.
+	// TransferContentType is that of the record of a transfer between balances.
 	TransferContentType = "application/json;kind=transfer"
 	// MaxValueBytes is the length of the longest value that can be an integer.
 	MaxValueBytes = 64

@@ -26,6 +26,9 @@ const (
 	Void    = "void"
 )
 
+// Expire is the action with which a request asks for an expiry. Its record has the action Void.
+const Expire = "expire"
+
 // Voided is the code of the decline that a void stores if it arrives before its reservation.
 const Voided = "voided"
 
@@ -79,6 +82,18 @@ func (r *Record) TimeoutSeconds() int64 {
 
 // Payments returns the adds that the caller of a capture has given. A void has none.
 func (r *Record) Payments() []Add { return r.Adds[2:] }
+
+// ChosenAdds returns the range of r's adds that its caller has chosen. The others move the money of a hold,
+// and are exempt from the rules and the terms of their accounts, which could otherwise strand that money.
+func (r *Record) ChosenAdds() (first, end int) {
+	switch {
+	case r.IsReservation():
+		return 0, 1
+	case r.IsClosing():
+		return 2, len(r.Adds)
+	}
+	return 0, len(r.Adds)
+}
 
 // NewEarlyVoid returns the record of an early void, without its salt.
 func NewEarlyVoid() Record {

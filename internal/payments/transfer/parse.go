@@ -10,10 +10,11 @@ import (
 	"unicode/utf8"
 
 	"github.com/scribe-ledger/scribe/internal/payments/integer"
+	"github.com/scribe-ledger/scribe/internal/payments/terms"
 )
 
 // declineCodes are the codes that a Reason can have.
-var declineCodes = []string{"bound_violated", "integer_overflow", "key_not_found"}
+var declineCodes = []string{terms.BoundViolated, terms.Overflow, terms.KeyNotFound, terms.AccountFrozen, terms.AccountClosed}
 
 // Parse decodes a record. Names are case-sensitive, unknown fields are ignored, null means omitted, and
 // of two fields with one name the last counts.
@@ -29,6 +30,7 @@ func Parse(value []byte) (*Record, error) {
 	fields := p.object(value, "value")
 	r.Outcome = p.text(fields, "outcome")
 	r.HasSubject = p.flag(fields, "has_subject")
+	r.IsRestored = p.flag(fields, "restored")
 	r.Salt = p.text(fields, "salt")
 	r.Data = slices.Clone(fields["data"])
 	r.Adds = p.adds(fields["adds"])
@@ -163,6 +165,7 @@ func (p *parser) add(fields object) Add {
 	add := Add{Amount: p.number(fields, "amount"), Min: p.number(fields, "min"), Max: p.number(fields, "max")}
 	add.Key = p.requiredText(fields, "key")
 	add.IfExists = p.flag(fields, "if_exists")
+	add.Force = p.flag(fields, "force")
 	if add.Amount == "" {
 		p.fail("an add lacks its amount")
 	}
@@ -171,7 +174,7 @@ func (p *parser) add(fields object) Add {
 
 func (p *parser) reason(text []byte) *Reason {
 	fields := p.object(text, "reason")
-	reason := &Reason{Balance: p.number(fields, "balance")}
+	reason := &Reason{Balance: p.number(fields, "balance"), Bound: p.number(fields, "bound"), Source: p.text(fields, "source")}
 	reason.Code = p.requiredText(fields, "code")
 	if reason.Code != Voided {
 		reason.Key = p.requiredText(fields, "key")

@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"github.com/scribe-ledger/scribe/internal/payments/integer"
+	"github.com/scribe-ledger/scribe/internal/payments/terms"
 )
 
 const (
@@ -24,6 +25,12 @@ const (
 	Declined = "declined"
 )
 
+// The outcomes that only a call can have.
+const (
+	AppliedBefore = "applied_before"
+	Conflict      = "conflict"
+)
+
 // A Record is the stored form of a transfer. Encode it with Encode, and decode it with Parse.
 type Record struct {
 	Outcome    string          `json:"outcome"`
@@ -32,7 +39,9 @@ type Record struct {
 	Reason     *Reason         `json:"reason,omitempty"`
 	Data       json.RawMessage `json:"data,omitempty"` // nil for null
 	HasSubject bool            `json:"has_subject,omitempty"`
-	Salt       string          `json:"salt"`
+	// IsRestored marks a decline that a reconciliation has copied. Its reason need not hold at its seq.
+	IsRestored bool   `json:"restored,omitempty"`
+	Salt       string `json:"salt"`
 }
 
 // Encode returns the stored form. r.Data must be nil or valid JSON.
@@ -59,6 +68,13 @@ type Add struct {
 	Min      string `json:"min,omitempty"`
 	Max      string `json:"max,omitempty"`
 	IfExists bool   `json:"if_exists,omitempty"`
+	Force    bool   `json:"force,omitempty"`
+}
+
+// Limited returns a valid add in the form that package terms decides, without the bounds of its book.
+func (a *Add) Limited() terms.Add {
+	amount, _ := integer.Parse([]byte(a.Amount)) // Parse has checked it.
+	return terms.Add{Amount: amount, Request: terms.ParseBounds(a.Min, a.Max), Limits: terms.Limits{IsForced: a.Force}}
 }
 
 // A Reason identifies the add for which a transfer was declined. With the code Voided, it has no add.
@@ -66,6 +82,53 @@ type Reason struct {
 	Code    string `json:"code"`
 	Key     string `json:"key,omitempty"`
 	Balance string `json:"balance,omitempty"`
+	// Bound and Source describe a violated bound. The records of 0.10.0 have neither.
+	Bound  string `json:"bound,omitempty"`
+	Source string `json:"source,omitempty"`
+}
+
+// NewReason returns the reason for the refusal of an add to a key that has a balance.
+func NewReason(key string, balance integer.Int, r *terms.Refusal) Reason {
+	return Reason{Code: r.Code, Key: key, Balance: balance.String(), Bound: r.Bound.String(), Source: r.Source}
+}
+
+// AppliedStart is the start of every applied record that Encode returns.
+const AppliedStart = `{"outcome":"applied"`
+
+// Decline returns the record that declines an encoded record with AppliedStart. Applying a command calls it, so
+// its result is part of the meaning of the log, and no JSON library may choose the bytes.
+func Decline(applied []byte, r Reason) []byte {
+	b := append(make([]byte, 0, len(applied)+len(r.Key)+200), `{"outcome":"declined","reason":{"code":"`...)
+	b = append(b, r.Code...)
+	b = appendQuoted(append(b, `","key":`...), r.Key)
+	for _, field := range [...][2]string{{"balance", r.Balance}, {"bound", r.Bound}, {"source", r.Source}} {
+		if field[1] != "" {
+			b = fmt.Appendf(b, `,"%s":"%s"`, field[0], field[1])
+		}
+	}
+	return append(append(b, '}'), applied[len(AppliedStart):]...)
+}
+
+// MaxDeclineGrowth is the number of bytes by which Decline can lengthen a record, for a key of that size.
+func MaxDeclineGrowth(keyBytes int) int { return 200 + len(`\u0000`)*keyBytes }
+
+// appendQuoted appends a JSON string, and escapes only what JSON requires.
+func appendQuoted(b []byte, text string) []byte {
+	b = append(b, '"')
+	for _, c := range []byte(text) {
+		if c < ' ' || c == '"' || c == '\\' {
+			b = fmt.Appendf(b, `\u%04x`, c)
+		} else {
+			b = append(b, c)
+		}
+	}
+	return append(b, '"')
+}
+
+// MarkRestored returns a valid encoded record with the field of IsRestored, and its other bytes unchanged.
+func MarkRestored(record []byte) []byte {
+	end := bytes.LastIndexByte(record, '}')
+	return slices.Concat(record[:end], []byte(`,"restored":true`), record[end:])
 }
 
 // HasRecordType reports whether a version can be a record, which is never encrypted.

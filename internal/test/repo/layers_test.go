@@ -58,15 +58,16 @@ var layers = []map[string]string{
 		"vfs":                         "",
 	},
 	{
-		"internal/base/httppool": "socket",
-		"internal/base/userfile": "vfs",
+		"internal/base/httppool":  "socket",
+		"internal/payments/terms": "integer",
+		"internal/base/userfile":  "vfs",
 	},
 	{
 		"internal/admin/bulk/xlsx":   "spool",
 		"internal/cluster/condition": "vfs",
 		"internal/server/listwire":   "merkle wire",
 		"internal/security/position": "merkle",
-		"internal/payments/transfer": "integer",
+		"internal/payments/transfer": "integer jsonfilter terms",
 		"internal/cluster/bootstrap": "raft vfs",
 		"internal/cluster/transport": "backoff dial logflow quota raft socket",
 		"internal/security/access":   "wire",
@@ -82,7 +83,7 @@ var layers = []map[string]string{
 		"wal":                        "metricset raft vfs",
 	},
 	{
-		"internal/payments/accounts": "integer keyprefix transfer",
+		"internal/payments/accounts": "integer keyprefix terms transfer",
 		"internal/security/cosig":    "tlog",
 		"internal/base/diag":         "access release vfs",
 		"internal/cluster/runbook":   "condition",
@@ -378,7 +379,7 @@ func TestOnlyTracingImportsOpenTelemetry(t *testing.T) {
 func TestPureCores(t *testing.T) {
 	pure := []string{
 		"raft", "merkle", "tlog", "ledger/command", "ledger/manifest", "internal/base/wire", "internal/base/hashindex",
-		"internal/payments/accounts", "internal/payments/integer", "internal/payments/transfer",
+		"internal/payments/accounts", "internal/payments/integer", "internal/payments/terms", "internal/payments/transfer",
 		"internal/security/position", "internal/cluster/bootstrap", "internal/security/erasure", "internal/server/request",
 	}
 	// These parse times and addresses or name a duration, and need the packages that define those types.
