@@ -14,22 +14,22 @@ const holdsHeader = `{
 "key": "transfers/{n}",
 "balances": ["wallets/{n}/ann","wallets/{n}/ann+held","wallets/{n}/shop"],
 "calls": {
- "reserve": {"action":"reserve","timeout":3600,"adds":[{"key":"wallets/{n}/ann","amount":"-50","min":"0"}]},
+ "reserve": {"action":"reserve","timeout":1,"adds":[{"key":"wallets/{n}/ann","amount":"-50"}]},
  "reserve_longer": {"action":"reserve","timeout":7200,"adds":[{"key":"wallets/{n}/ann","amount":"-50","min":"0"}]},
- "reserve_excess": {"action":"reserve","timeout":3600,"adds":[{"key":"wallets/{n}/ann","amount":"-101","min":"0"}]},
+ "reserve_excess": {"action":"reserve","timeout":3600,"adds":[{"key":"wallets/{n}/ann","amount":"-101"}]},
  "capture_part": {"action":"capture","adds":[{"key":"wallets/{n}/shop","amount":"30"}]},
  "capture_all": {"action":"capture","adds":[{"key":"wallets/{n}/shop","amount":"50"}]},
  "capture_excess": {"action":"capture","adds":[{"key":"wallets/{n}/shop","amount":"51"}]},
  "capture_bounded": {"action":"capture","adds":[{"key":"wallets/{n}/shop","amount":"30","max":"29"}]},
  "void": {"action":"void"},
- "expire": {"action":"expire","adds":[{"key":"wallets/{n}/ann+held","amount":"-50","min":"0"},{"key":"wallets/{n}/ann","amount":"50"}]}
+ "expire": {"action":"expire"}
 },
 "orders": [
 `
 
 // holdBalances has the available amount, the held amount and the payee's balance in each state of a hold.
 var holdBalances = map[string]string{
-	"none": "100,0,0", "declined": "100,0,0", "voided early": "100,0,0", "open": "50,50,0",
+	"none": "100,0,0", "declined": "100,0,0", "voided early": "100,0,0", "open": "50,50,0", "not due": "50,50,0",
 	"captured part": "70,0,30", "captured all": "50,0,50", "voided": "100,0,0",
 }
 
@@ -40,16 +40,16 @@ type holdMove struct{ result, next string }
 var holdMoves = map[string]map[string]holdMove{
 	"none": {
 		"reserve": {"applied", "open"}, "reserve_excess": {"declined:bound_violated", "declined"},
-		"void": {"declined:voided", "voided early"}, "expire": {result: "rejected"}, "*": {result: "hold_not_found"},
+		"void": {"declined:voided", "voided early"}, "reserve_longer": {"applied", "not due"}, "*": {result: "hold_not_found"},
 	},
 	"declined": {
 		"reserve_excess": {result: "declined:bound_violated"}, "void": {result: "declined:bound_violated"},
-		"expire": {result: "rejected"}, "*": {result: "conflict"},
+		"expire": {result: "declined:bound_violated"}, "*": {result: "conflict"},
 	},
 	"voided early": {
 		"reserve": {result: "declined:voided"}, "reserve_longer": {result: "declined:voided"},
 		"reserve_excess": {result: "declined:voided"}, "void": {result: "declined:voided"},
-		"expire": {result: "rejected"}, "*": {result: "conflict"},
+		"expire": {result: "declined:voided"}, "*": {result: "conflict"},
 	},
 	"open": {
 		"reserve": {result: "applied_before"}, "capture_part": {"applied", "captured part"},
@@ -57,17 +57,19 @@ var holdMoves = map[string]map[string]holdMove{
 		"capture_bounded": {result: "bound_violated"}, "void": {"applied", "voided"}, "expire": {"applied", "voided"},
 		"*": {result: "conflict"},
 	},
+	"not due": {"reserve_longer": {result: "applied_before"}, "expire": {result: "hold_not_due"}},
 	"captured part": {
 		"reserve": {result: "applied_before"}, "capture_part": {result: "applied_before"},
-		"expire": {result: "rejected"}, "*": {result: "conflict"},
+		"capture_bounded": {result: "applied_before"},
+		"*":               {result: "conflict"},
 	},
 	"captured all": {
 		"reserve": {result: "applied_before"}, "capture_all": {result: "applied_before"},
-		"expire": {result: "rejected"}, "*": {result: "conflict"},
+		"*": {result: "conflict"},
 	},
 	"voided": {
 		"reserve": {result: "applied_before"}, "void": {result: "applied_before"},
-		"expire": {result: "rejected"}, "*": {result: "conflict"},
+		"expire": {result: "applied_before"}, "*": {result: "conflict"},
 	},
 }
 
@@ -96,6 +98,8 @@ func holdOrders() [][]string {
 			{"reserve", "reserve_longer", "reserve_excess", "capture_part", "capture_all"},
 			{"reserve_excess", "reserve", "expire"},
 			{"void", "reserve_longer", "reserve_excess"},
+			{"reserve_longer", "expire"},
+			{"reserve", "capture_part", "capture_bounded"},
 		},
 	)
 	for i, order := range orders {
