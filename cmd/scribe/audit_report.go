@@ -3,11 +3,13 @@ package main
 import (
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"strings"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/admin/audit"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/payments/journal"
 )
 
 // auditJSON is the result of one audit.
@@ -44,11 +46,20 @@ type auditJSON struct {
 	ConfirmedBy string             `json:"confirmed_by,omitempty"`
 	Cleared     int                `json:"cleared,omitempty"`
 	Books       []bookCoverageJSON `json:"books,omitempty"`
+	Gaps        []gapJSON          `json:"unchecked,omitempty"`
 }
 
 type bookCoverageJSON struct {
 	Rules string `json:"rules"`
 	Since uint64 `json:"since"`
+}
+
+type gapJSON struct {
+	Kind     journal.GapKind `json:"kind"`
+	Records  string          `json:"records,omitempty"`
+	FirstSeq uint64          `json:"first_seq"`
+	LastSeq  *uint64         `json:"last_seq,omitempty"` // absent while the period lasts
+	Count    uint64          `json:"count"`
 }
 
 type findingJSON struct {
@@ -89,6 +100,13 @@ func (pr *printer) printAuditJSON(source, known, shown string, r *audit.Report) 
 	}
 	for _, b := range r.Books {
 		out.Books = append(out.Books, bookCoverageJSON{b.Key, b.Since})
+	}
+	for _, g := range r.Gaps {
+		j := gapJSON{Kind: g.Kind, Records: g.Records, FirstSeq: g.First, Count: g.Count}
+		if !g.IsOpen() {
+			j.LastSeq = &g.Last
+		}
+		out.Gaps = append(out.Gaps, j)
 	}
 	for i := range r.Findings {
 		f := &r.Findings[i]
@@ -148,6 +166,9 @@ func (pr *printer) printAuditReport(source, known, shown string, r *audit.Report
 	for _, b := range r.Books {
 		out.Printf("accounts    entries compared with the rules in %s, unchanged since entry %d\n", humanize.Key(b.Key), b.Since)
 	}
+	for _, g := range r.Gaps {
+		out.Printf("unchecked   %s\n", describeGap(g))
+	}
 	if r.Cleared > 0 {
 		out.Printf("cleared     %s: what the ledger signed is true\n", humanize.Count(r.Cleared, "earlier finding", "earlier findings"))
 	}
@@ -178,6 +199,30 @@ func (pr *printer) printAuditReport(source, known, shown string, r *audit.Report
 		out.Printf("result      all holds\n")
 	}
 	return out.Err
+}
+
+// describeGap says which entries of a book the audit could not check, and why.
+func describeGap(g journal.Gap) string {
+	period := fmt.Sprintf("entries %d to %d", g.First, g.Last)
+	if g.IsOpen() {
+		period = fmt.Sprintf("since entry %d", g.First)
+	}
+
+	book := "the book " + humanize.Key(g.Records)
+	if g.Records == "" {
+		book = "more than one book"
+	}
+	if g.Kind != journal.GapRestored && g.Count > 1 {
+		period += fmt.Sprintf(", in %d periods", g.Count)
+	}
+
+	switch g.Kind {
+	case journal.GapDropped:
+		return fmt.Sprintf("%s: %s was dropped, so no rules held for its accounts", period, book)
+	case journal.GapRestored:
+		return fmt.Sprintf("%s: %s that an admin has restored in %s", period, humanize.Count(int(g.Count), "decline", "declines"), book)
+	}
+	return fmt.Sprintf("%s: the declines of %s, which had no decided_by", period, book)
 }
 
 // printCoverage prints how far an audit reaches, and what it has left out.

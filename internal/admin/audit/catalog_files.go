@@ -21,7 +21,7 @@ const catalogName = "the audit's catalog"
 
 const (
 	// tableVersion changes with catalogEntry, so that older tables are built again.
-	tableVersion = 3
+	tableVersion = 4
 	tableSuffix  = ".table"
 	// rowsSuffix follows the name of a table in the name of the folder that has its row directory.
 	rowsSuffix = ".rows"

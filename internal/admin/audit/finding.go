@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/scribe-ledger/scribe/internal/payments/journal"
 	"github.com/scribe-ledger/scribe/merkle"
 	"github.com/scribe-ledger/scribe/tlog"
 	"github.com/scribe-ledger/scribe/vfs"
@@ -92,6 +93,7 @@ type Report struct {
 	Newer      uint64 // the least number of entries that a server had after the checkpoint
 	Answers    AnswerCounts
 	Books      []BookCoverage // the current books, if the account rules were checked
+	Gaps       journal.Gaps   // of all audited entries, if the account rules were checked
 
 	Audited     uint64   // entries audited in this step and earlier ones
 	AuditedTime *int64   // time of the last one, if it is known

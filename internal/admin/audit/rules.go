@@ -15,6 +15,8 @@ type ruleProgress struct {
 	Next *uint64 `json:"next,omitempty"`
 	// Books has the seqs of the entries that store the books at Next.
 	Books []uint64 `json:"books,omitempty"`
+	// Notes describes the entries before Next. The state of an auditor that does not know terms lacks it.
+	Notes *journal.Notes `json:"notes,omitempty"`
 }
 
 // begin schedules the check, unless it has begun. It starts at seq 0, because an auditor that does not know
@@ -59,6 +61,10 @@ func (a *Auditor) checkRules(ctx context.Context, l *catalogLoader, r *Report) e
 		a.skipRules(r, "without values")
 		return nil
 	}
+	if progress.Notes == nil {
+		// The entries so far had fewer checks, if any.
+		progress = ruleProgress{Next: new(uint64), Notes: new(journal.Notes)}
+	}
 
 	// An id must never have been used, so the check needs the entries before the first book too.
 	if err := l.load(ctx, 0, l.to.Size); err != nil {
@@ -69,7 +75,8 @@ func (a *Auditor) checkRules(ctx context.Context, l *catalogLoader, r *Report) e
 	if err != nil {
 		return err
 	}
-	check, err := journal.NewRuleCheck(history, books, func(b journal.Breach) { r.addBounded(breachFinding(l.source.Name(), b)) })
+	report := func(b journal.Breach) { r.addBounded(breachFinding(l.source.Name(), b)) }
+	check, err := journal.NewRuleCheck(history, books, *progress.Notes, report)
 	if err != nil {
 		return err
 	}
@@ -83,13 +90,14 @@ func (a *Auditor) checkRules(ctx context.Context, l *catalogLoader, r *Report) e
 		r.skip(fmt.Sprintf("the transfer in entry %d, which does not end within the checkpoint", next))
 	}
 
-	progress = ruleProgress{Next: &next, Books: check.Books()}
+	progress = ruleProgress{Next: &next, Books: check.Books(), Notes: new(check.Notes())}
 	if books, err = history.readEntries(progress.Books); err != nil {
 		return err
 	}
 	for _, e := range books {
 		r.Books = append(r.Books, BookCoverage{Key: e.Key, Since: e.Seq})
 	}
+	r.Gaps = progress.Notes.Gaps
 	a.state.rules = progress
 	return a.saveFindings(r)
 }

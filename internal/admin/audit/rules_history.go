@@ -6,6 +6,7 @@ import (
 	"context"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/payments/accounts"
@@ -21,6 +22,10 @@ import (
 const (
 	// putIntegerType replaces the content type of an integer that no add has written.
 	putIntegerType = "text/plain"
+	// emptyCommitmentType replaces the start of a content type with a commitment, which would not compress.
+	emptyCommitmentType = integer.ContentType + ";request="
+	// adminKeyType replaces the content type of an admin's access key.
+	adminKeyType = "application/json"
 	// maxWholeRecordBytes is the size of the largest record that a catalog keeps with its data. Removing
 	// the data costs as much as checking the record.
 	maxWholeRecordBytes = 1 << 10
@@ -41,15 +46,29 @@ func abridgeForRules(e *sstable.Entry) (contentType string, value []byte) {
 		return accounts.ContentType, slices.Clone(e.Value)
 	case e.ContentType == integer.TransferContentType:
 		return e.ContentType, abridgeRecord(e.Value)
+	case journal.IsAdminKey(e.Key, e.Value):
+		return adminKeyType, slices.Clone(e.Value)
 	}
 
 	if _, err := integer.ParseValue(e.Value); err != nil {
 		return "", nil
 	}
-	if integer.IsBalance(e.ContentType) {
-		return integer.ContentType, slices.Clone(e.Value)
+	return abridgeIntegerType(e.ContentType), slices.Clone(e.Value)
+}
+
+// abridgeIntegerType returns a content type with the same terms, which also says whether an add has written
+// the integer, and whether that add has a commitment.
+func abridgeIntegerType(contentType string) string {
+	_, parameters := integer.CutParameters(contentType)
+	switch {
+	case integer.IsCommitted(contentType):
+		return emptyCommitmentType + parameters
+	case contentType == integer.ContentType:
+		return integer.ContentType
+	case parameters != "":
+		return strings.Clone(contentType) // It is a copy of a balance, as from an import.
 	}
-	return putIntegerType, slices.Clone(e.Value)
+	return putIntegerType
 }
 
 func abridgeRecord(value []byte) []byte {
@@ -66,7 +85,8 @@ func abridgeRecord(value []byte) []byte {
 
 // toJournalEntry converts a put or a delete of a catalog.
 func toJournalEntry(e *sstable.Entry) *journal.Entry {
-	return &journal.Entry{Source: journal.Source{Seq: e.Seq, Writer: e.Principal}, Key: string(e.Key), IsDelete: e.Op == tlog.OpDelete,
+	source := journal.Source{Seq: e.Seq, Time: time.UnixMicro(e.Time), Writer: e.Principal}
+	return &journal.Entry{Source: source, Key: string(e.Key), IsDelete: e.Op == tlog.OpDelete,
 		ContentType: e.ContentType, Value: slices.Clone(e.Value), IsEncrypted: hasEncryptionKey(e)}
 }
 

@@ -4,10 +4,12 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/scribe-ledger/scribe/internal/payments/accounts"
 	"github.com/scribe-ledger/scribe/internal/payments/integer"
@@ -31,17 +33,31 @@ var testDocuments = map[string]string{
 	"renamed":  strings.Replace(testRules, "USD", "CHF", 1),
 	"rival":    strings.Replace(testRules, `"t/"`, `"r/"`, 1),
 	"nonsense": "{}",
+	"decided":  strings.Replace(testRules, `{`, `{"decided_by":"node","terms_by":["risk"],"force_by":["court"],`, 1),
+	"nobody":   strings.Replace(testRules, `{`, `{"decided_by":"node",`, 1),
+	"all":      `{"records":"t/","decided_by":"node","accounts":[{"prefix":"ann","unit":"EUR"},{"prefix":"shop","unit":"EUR"}]}`,
 }
 
 // forgeEntry parses one of these forms:
 //
-//	KEY=N, KEY put VALUE, KEY deleted, KEY secret
+//	KEY=N, KEY put VALUE, KEY deleted, KEY secret, KEY role ROLE
+//	KEY=N#TERMS   with a commitment, and KEY=N~TERMS for a copy without one
 //	KEY rules DOCUMENT, KEY dropped
-//	KEY KIND ACCOUNT:AMOUNT[:MIN[:MAX]]...   with the kind pays, large, personal, declined, reserve, capture or void
+//	KEY KIND ACCOUNT:AMOUNT[:MIN[:MAX[:OPTION]]]...   with the kind pays, large, personal, declined, reserve, capture or void
+//	KEY KIND ADDS but CODE:KEY[:BALANCE[:BOUND:SOURCE]] [restored]   for a decline with that reason
+//
+// Each can end with " by PRINCIPAL".
 func forgeEntry(text string) sstable.Entry {
 	e := sstable.Entry{Record: tlog.Record{Op: tlog.OpPut}}
+	text, e.Principal, _ = strings.Cut(text, " by ")
 	if key, balance, isAdd := strings.Cut(text, "="); isAdd {
-		e.Key, e.ContentType, e.Value = []byte(key), integer.ContentType, []byte(balance)
+		e.Key, e.ContentType = []byte(key), integer.ContentType
+		if number, terms, isCommitted := strings.Cut(balance, "#"); isCommitted {
+			balance, e.ContentType = number, new(integer.Request).Commit([integer.SaltBytes]byte{})+terms
+		} else if number, terms, isCopy := strings.Cut(balance, "~"); isCopy {
+			balance, e.ContentType = number, integer.ContentType+terms
+		}
+		e.Value = []byte(balance)
 		return e
 	}
 
@@ -50,6 +66,8 @@ func forgeEntry(text string) sstable.Entry {
 	switch words[1] {
 	case "put":
 		e.Value = []byte(words[2])
+	case "role":
+		e.Value = fmt.Appendf(nil, `{"name":%q,"role":%q}`, path.Base(words[0]), words[2])
 	case "deleted":
 		e.Op = tlog.OpDelete
 	case "secret":
@@ -66,9 +84,16 @@ func forgeEntry(text string) sstable.Entry {
 
 func forgeRecord(kind string, adds []string) []byte {
 	r := transfer.Record{Outcome: transfer.Applied, Salt: strings.Repeat("0", 32), HasSubject: kind == "personal"}
+	if i := slices.Index(adds, "but"); i >= 0 {
+		fields := strings.Split(adds[i+1]+"::::", ":")
+		r.Reason = &transfer.Reason{Code: fields[0], Key: fields[1], Balance: fields[2], Bound: fields[3], Source: fields[4]}
+		r.Outcome, r.IsRestored = transfer.Declined, slices.Contains(adds, "restored")
+		adds = adds[:i]
+	}
 	for _, add := range adds {
-		fields := strings.Split(add+"::", ":")
-		r.Adds = append(r.Adds, transfer.Add{Key: fields[0], Amount: fields[1], Min: fields[2], Max: fields[3]})
+		fields := strings.Split(add+":::", ":")
+		r.Adds = append(r.Adds, transfer.Add{Key: fields[0], Amount: fields[1], Min: fields[2], Max: fields[3],
+			IfExists: fields[4] == "exists", Force: fields[4] == "force"})
 	}
 
 	switch kind {
@@ -85,19 +110,25 @@ func forgeRecord(kind string, adds []string) []byte {
 }
 
 // forgeLedger returns a signed ledger of entries that no node has checked. They are separated by semicolons.
-// It also returns the seq of the entry that starts with an exclamation mark.
+// It also returns the seq of the entry that starts with an exclamation mark. An entry that starts with "later"
+// is two days younger than the one before.
 func forgeLedger(t *testing.T, entries string) (f *memoryFeed, marked uint64) {
 	key, err := sign.NewKey("test", rand.NewChaCha8([32]byte{1}))
 	testkit.NoError(t, err)
 
 	f = &memoryFeed{t: t, key: key}
+	var now int64
 	for seq, text := range strings.Split(entries, "; ") {
+		text, isLater := strings.CutPrefix(text, "later ")
+		if isLater {
+			now += (48 * time.Hour).Microseconds()
+		}
 		text, isMarked := strings.CutPrefix(text, "!")
 		if isMarked {
 			marked = uint64(seq)
 		}
 		e := forgeEntry(text)
-		e.Seq, e.ValueSize = uint64(seq), uint64(len(e.Value))
+		e.Seq, e.Time, e.ValueSize = uint64(seq), now, uint64(len(e.Value))
 		e.Sum()
 		f.entries, f.leafTree = append(f.entries, e), append(f.leafTree, e.LeafHash())
 	}
@@ -107,7 +138,8 @@ func forgeLedger(t *testing.T, entries string) (f *memoryFeed, marked uint64) {
 func checkRulesInMemory(f *memoryFeed) []journal.Breach {
 	var entries []*journal.Entry
 	for _, e := range f.entries {
-		entries = append(entries, &journal.Entry{Source: journal.Source{Seq: e.Seq, Writer: e.Principal}, Key: string(e.Key),
+		source := journal.Source{Seq: e.Seq, Time: time.UnixMicro(e.Time), Writer: e.Principal}
+		entries = append(entries, &journal.Entry{Source: source, Key: string(e.Key),
 			IsDelete: e.Op == tlog.OpDelete, ContentType: e.ContentType, Value: e.Value, IsEncrypted: erasure.IsEnvelope(e.ContentType)})
 	}
 	return journal.CheckRules(entries)
@@ -124,6 +156,36 @@ func auditInTwoSteps(t *testing.T, f *memoryFeed, size uint64) *Report {
 	testkit.NoError(t, err)
 	f.size = 0
 	return f.runAudit(f.auditor(state, o))
+}
+
+// expectBreach audits the entries in memory, in one step, and in two steps with each possible boundary. The marked
+// entry must be the only finding. With an empty rule, there must be none.
+func expectBreach(t *testing.T, entries string, rule accounts.Rule) {
+	f, seq := forgeLedger(t, entries+"; z put 1; z put 2")
+	var want, inMemory []string
+	if rule != "" {
+		want = []string{fmt.Sprint(seq, " ", string(f.entries[seq].Key), " ", rule)}
+	}
+	for _, b := range checkRulesInMemory(f) {
+		inMemory = append(inMemory, fmt.Sprint(b.Seq, " ", b.Key, " ", b.Violation.Rule))
+	}
+	if !slices.Equal(inMemory, want) {
+		t.Errorf("in memory: got %q, want %q", inMemory, want)
+	}
+
+	reports := []*Report{f.runAudit(f.auditor(nil, Options{}))}
+	for size := uint64(5); size < uint64(len(f.entries)); size++ {
+		reports = append(reports, auditInTwoSteps(t, f, size))
+	}
+	for i, r := range reports {
+		var got []string
+		for _, found := range r.Findings {
+			got = append(got, fmt.Sprint(*found.Seq, " ", string(found.Key), " ", found.Rule))
+		}
+		if !slices.Equal(got, want) || len(r.Skipped) > 0 {
+			t.Errorf("audit %d: got %q and skipped %q, want %q", i, got, r.Skipped, want)
+		}
+	}
 }
 
 func TestAuditNamesTheEntryThatBreaksARule(t *testing.T) {
@@ -182,31 +244,7 @@ func TestAuditNamesTheEntryThatBreaksARule(t *testing.T) {
 		{"a stranded hold", reserve + "; !t/+rules dropped", accounts.RuleOpenHolds},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			f, seq := forgeLedger(t, opening+c.entries+"; z put 1; z put 2")
-			var want, inMemory []string
-			if c.rule != "" {
-				want = []string{fmt.Sprint(seq, " ", string(f.entries[seq].Key), " ", c.rule)}
-			}
-			for _, b := range checkRulesInMemory(f) {
-				inMemory = append(inMemory, fmt.Sprint(b.Seq, " ", b.Key, " ", b.Violation.Rule))
-			}
-			if !slices.Equal(inMemory, want) {
-				t.Errorf("in memory: got %q, want %q", inMemory, want)
-			}
-
-			reports := []*Report{f.runAudit(f.auditor(nil, Options{}))}
-			for size := uint64(5); size < uint64(len(f.entries)); size++ {
-				reports = append(reports, auditInTwoSteps(t, f, size))
-			}
-			for i, r := range reports {
-				var got []string
-				for _, found := range r.Findings {
-					got = append(got, fmt.Sprint(*found.Seq, " ", string(found.Key), " ", found.Rule))
-				}
-				if !slices.Equal(got, want) || len(r.Skipped) > 0 {
-					t.Errorf("audit %d: got %q and skipped %q, want %q", i, got, r.Skipped, want)
-				}
-			}
+			expectBreach(t, opening+c.entries, c.rule)
 		})
 	}
 }
@@ -258,7 +296,7 @@ func TestRulesThatAnOlderAuditorHasPassedAreChecked(t *testing.T) {
 	a := f.auditor(nil, Options{})
 	f.runAudit(a)
 	saved := a.State().Encode()
-	older := regexp.MustCompile(`,\s*"rules":\s*\{[^}]*\}`).ReplaceAll(saved, nil)
+	older := regexp.MustCompile(`(?s),\s*"rules":\s*\{.*"gaps":[^\]]*\]\s*\}\s*\}`).ReplaceAll(saved, nil)
 
 	// The audit learns of the book from the source's statement, or from the next change of its rules.
 	for size, source := range map[uint64]Feed{3: feedWithBooks{f}, 4: f} {

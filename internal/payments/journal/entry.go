@@ -6,6 +6,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/payments/accounts"
 	"github.com/scribe-ledger/scribe/internal/payments/integer"
+	"github.com/scribe-ledger/scribe/internal/payments/terms"
 	"github.com/scribe-ledger/scribe/internal/payments/transfer"
 )
 
@@ -15,7 +16,7 @@ type Entry struct {
 	Key         string
 	IsDelete    bool
 	ContentType string
-	// Value is needed only if it is an integer, a record or the rules of a book.
+	// Value is needed only if it is an integer, a record or the rules of a book, or if IsAdminKey holds.
 	Value       []byte
 	IsEncrypted bool // the value has a subject, so it is none of those
 
@@ -33,11 +34,33 @@ type Source struct {
 // Balance returns the balance that e leaves, and whether its value is an integer. Anything else counts as
 // 0, so that money which is overwritten with a document shows as a change.
 func (e *Entry) Balance() (_ *big.Int, isInteger bool) {
+	n, isInteger := e.parseInteger()
+	return n.Big(), isInteger
+}
+
+func (e *Entry) parseInteger() (_ integer.Int, isInteger bool) {
 	n, err := integer.ParseValue(e.Value)
 	if err != nil || e.IsEncrypted {
-		return new(big.Int), false
+		return integer.Int{}, false
 	}
-	return n.Big(), true
+	return n, true
+}
+
+// An accountState is what decides the next add to a key. The zero state is that of an absent key.
+type accountState struct {
+	balance   integer.Int
+	terms     terms.Terms
+	isLive    bool
+	isInteger bool
+}
+
+// state returns the state that e leaves.
+func (e *Entry) state() accountState {
+	balance, isInteger := e.parseInteger()
+	if !isInteger {
+		return accountState{isLive: !e.IsDelete}
+	}
+	return accountState{balance: balance, terms: terms.Of(e.ContentType), isLive: true, isInteger: true}
 }
 
 // HasRecordType reports whether e can be a transfer's record.

@@ -20,7 +20,7 @@ type Account struct {
 	Debits, Credits  big.Int // the sums of the counted transfers' negative and positive adds
 	Other            big.Int // the sum of all other changes
 
-	isLive bool // the key's newest version so far is a put
+	state accountState // after the key's newest version so far
 }
 
 // A Scope selects the keys of a Journal.
@@ -94,9 +94,9 @@ func (j *Journal) updateBalance(e *Entry) (_ change, isAccount bool) {
 		return change{}, false
 	}
 
-	balance, isInteger := e.Balance()
+	state := e.state()
 	account := j.Accounts[e.Key]
-	if account == nil && !isInteger {
+	if account == nil && !state.isInteger {
 		return change{}, false
 	}
 	if account == nil {
@@ -104,10 +104,11 @@ func (j *Journal) updateBalance(e *Entry) (_ change, isAccount bool) {
 		j.Accounts[account.Key] = account
 	}
 
+	balance := state.balance.Big()
 	amount := new(big.Int).Sub(balance, &account.Closing)
-	c := change{entry: e, account: account, amount: amount, balance: balance, wasLive: account.isLive}
+	c := change{entry: e, account: account, amount: amount, balance: balance, wasLive: account.state.isLive}
 	account.Closing.Set(balance)
-	account.isLive = !e.IsDelete
+	account.state = state
 	return c, true
 }
 

@@ -7,14 +7,15 @@ import (
 )
 
 // CheckRules returns the breaches of the account rules in a whole ledger, given its puts and deletes in
-// seq order. The last write must be complete. Unlike an audit, it keeps all keys in memory.
+// seq order, including those of its access keys. The last write must be complete. Unlike an audit, it keeps
+// all keys in memory.
 func CheckRules(entries []*Entry) (breaches []Breach) {
 	history := make(memoryHistory)
 	// A memoryHistory never fails, and so neither does the check.
-	check, _ := NewRuleCheck(history, nil, func(b Breach) { breaches = append(breaches, b) })
+	check, _ := NewRuleCheck(history, nil, Notes{}, func(b Breach) { breaches = append(breaches, b) })
 	for _, e := range entries {
 		_ = check.Add(e)
-		history[e.Key] = e
+		history[e.Key] = append(history[e.Key], e)
 	}
 
 	if check.awaiting != nil {
@@ -24,10 +25,17 @@ func CheckRules(entries []*Entry) (breaches []Breach) {
 	return breaches
 }
 
-// A memoryHistory has the newest version of each key before the entry that is being checked.
-type memoryHistory map[string]*Entry
+// A memoryHistory has the versions of each key before the entry that is being checked, oldest first.
+type memoryHistory map[string][]*Entry
 
-func (h memoryHistory) Previous(key string, _ uint64) (*Entry, error) { return h[key], nil }
+func (h memoryHistory) Previous(key string, seq uint64) (*Entry, error) {
+	for _, e := range slices.Backward(h[key]) {
+		if e.Seq < seq {
+			return e, nil
+		}
+	}
+	return nil, nil
+}
 
 func (h memoryHistory) VisitKeys(prefix string, _ uint64, visit func(string) error) error {
 	for _, key := range slices.Sorted(maps.Keys(h)) {

@@ -38,15 +38,23 @@ type RuleCheck struct {
 
 	books    *accounts.Table
 	rules    map[string]uint64 // the seq of each book's rules, by its records prefix
+	notes    Notes
 	journal  *Journal
 	holds    map[string]*transfer.Record // the open reservations that were replayed, without their data
 	awaiting *Entry                      // the record whose data must come next, or nil
 	breached *Entry                      // the last entry that was reported
 }
 
+// Notes are what a later check needs to know about the checked entries, besides the books. An audit stores
+// them as JSON.
+type Notes struct {
+	Keys KeyTable `json:"keys,omitzero"`
+	Gaps Gaps     `json:"gaps,omitempty"`
+}
+
 // NewRuleCheck returns a check that starts between two writes. rules has the entries that store the books
-// at that point, as RuleCheck.Books has listed them.
-func NewRuleCheck(history History, rules []*Entry, report func(Breach)) (*RuleCheck, error) {
+// at that point, as RuleCheck.Books has listed them, and notes is the result of RuleCheck.Notes.
+func NewRuleCheck(history History, rules []*Entry, notes Notes, report func(Breach)) (*RuleCheck, error) {
 	c := &RuleCheck{history: history, report: report, rules: make(map[string]uint64)}
 	c.forgetState()
 	for _, e := range rules {
@@ -54,8 +62,14 @@ func NewRuleCheck(history History, rules []*Entry, report func(Breach)) (*RuleCh
 			return nil, err
 		}
 	}
+
+	// The notes already have the gaps of those books.
+	c.notes = Notes{Keys: notes.Keys, Gaps: slices.Clone(notes.Gaps)}
 	return c, nil
 }
+
+// Notes returns the notes on the entries so far. It must follow Finish.
+func (c *RuleCheck) Notes() Notes { return c.notes }
 
 // forgetState discards what the check knows about accounts, which may change freely outside a book.
 func (c *RuleCheck) forgetState() {
@@ -68,6 +82,7 @@ func (c *RuleCheck) Books() []uint64 { return slices.Sorted(maps.Values(c.rules)
 
 // Add checks the next put or delete.
 func (c *RuleCheck) Add(e *Entry) error {
+	c.notes.Keys.observe(e)
 	if c.awaiting != nil {
 		isData, err := c.checkData(e)
 		if isData || err != nil {
@@ -97,13 +112,27 @@ func (c *RuleCheck) Add(e *Entry) error {
 	if err := c.recallBalance(e); err != nil {
 		return err
 	}
-	if !isAtPlaceOfAdd {
-		c.checkLoneChange(e)
-	} else if !integer.IsBalance(e.ContentType) || e.IsEncrypted {
-		c.breach(open.record, accounts.Violate(accounts.RuleRecordAdds, open.record.Key, "entry %d is not an add", e.Seq))
+	if isAtPlaceOfAdd {
+		c.breach(open.record, c.checkAdd(book, open, e))
+	} else if err := c.checkLoneChange(book, e); err != nil {
+		return err
 	}
 	c.journal.Post(e)
 	return nil
+}
+
+// checkAdd checks an entry of an account that is at the place of one of t's adds. The journal compares the
+// amounts when it closes t.
+func (c *RuleCheck) checkAdd(book *accounts.Book, t *openTransfer, e *Entry) *accounts.Violation {
+	if !integer.IsBalance(e.ContentType) || e.IsEncrypted {
+		return accounts.Violate(accounts.RuleRecordAdds, t.record.Key, "entry %d is not an add", e.Seq)
+	}
+
+	record, i := t.record.Record(), int(e.Seq-t.firstSeq)
+	if !book.IsDecidedByNode() || record == nil || record.Adds[i].Key != e.Key {
+		return nil
+	}
+	return checkDecidedAdd(book, record, i, c.knownState(e.Key), e)
 }
 
 // Finish ends the check after the ledger's first size entries. It returns the seq at which a later check
@@ -148,6 +177,10 @@ func (c *RuleCheck) changeBooks(e *Entry) error {
 	if err != nil {
 		c.breach(e, accounts.Violate(accounts.RuleDocument, e.Key, "%v", err))
 		return nil
+	}
+
+	if err := c.noteGaps(e, c.books.Book(recordsOf(e)), next.Book(recordsOf(e))); err != nil {
+		return err
 	}
 
 	c.books = next
@@ -204,8 +237,30 @@ func (c *RuleCheck) recallBalance(e *Entry) error {
 	return err
 }
 
+// knownState returns the state of an account for which recallBalance was called.
+func (c *RuleCheck) knownState(key string) accountState {
+	if account := c.journal.Accounts[key]; account != nil {
+		return account.state
+	}
+	return accountState{}
+}
+
+// readState returns the state of any account before the entry seq, which is being checked.
+func (c *RuleCheck) readState(key string, seq uint64) (accountState, error) {
+	if account := c.journal.Accounts[key]; account != nil {
+		return account.state, nil
+	}
+
+	previous, err := c.history.Previous(key, seq)
+	if previous == nil {
+		return accountState{}, err
+	}
+	c.journal.SetOpening(previous)
+	return previous.state(), nil
+}
+
 // checkLoneChange checks an entry of an account that belongs to no record.
-func (c *RuleCheck) checkLoneChange(e *Entry) {
+func (c *RuleCheck) checkLoneChange(book *accounts.Book, e *Entry) error {
 	before := new(big.Int)
 	if account := c.journal.Accounts[e.Key]; account != nil {
 		before = &account.Closing
@@ -220,6 +275,14 @@ func (c *RuleCheck) checkLoneChange(e *Entry) {
 			c.breach(e, demand.Violation(e.Key))
 		}
 	}
+
+	if !book.IsDecidedByNode() {
+		return nil
+	}
+	if e.IsDelete {
+		return c.checkDelete(e)
+	}
+	return c.checkTermsChange(book, e)
 }
 
 // checkAlone checks an entry that is no valid record as a write of its own, and returns its demands.
@@ -246,6 +309,11 @@ func (c *RuleCheck) checkRecord(book *accounts.Book, e *Entry) error {
 	c.breach(e, book.CheckRecord(e.Key, record, reservation))
 	if err := c.checkKeyIsNew(e, e); err != nil {
 		return err
+	}
+	if book.IsDecidedByNode() {
+		if err := c.checkDecision(book, e, record); err != nil {
+			return err
+		}
 	}
 
 	if record.OpensHold() {
