@@ -9,10 +9,20 @@ const accountsPath = "/v1/accounts"
 
 // AccountRules declare a book: the prefix of its transfer records, and its accounts with their units and
 // bounds. The ledger then accepts a change of those keys only as a transfer that sums to 0 in each unit and
-// states the bounds. Any other write fails with CodeRuleViolated.
+// keeps the bounds. Any other write fails with CodeRuleViolated.
 type AccountRules struct {
 	Records  string        `json:"records"`
 	Accounts []AccountLine `json:"accounts"`
+	// DecidedBy is "node" if the node applies the book's bounds and its accounts' terms. A new book gets that
+	// value, and setting it converts an existing book permanently. An empty value keeps the book's.
+	DecidedBy string `json:"decided_by,omitempty"`
+	// TermsBy and ForceBy name the access keys that may change an account's terms, and that may force a debit.
+	// Admins may do both. A nil list keeps the book's, and an empty one empties it.
+	TermsBy []string `json:"terms_by,omitzero"`
+	ForceBy []string `json:"force_by,omitzero"`
+	// Version identifies the rules that [Client.Books] has returned. If it is set, [Client.SetAccountRules] fails
+	// with the rule "version" instead of undoing a change that was made since.
+	Version string `json:"version,omitempty"`
 	// SetBy is the access key that has declared this version. The ledger sets it.
 	SetBy string `json:"set_by,omitempty"`
 	// PartialPrefix confirms the prefix of a new line that would fail with CodeUnsafePrefix, such as
@@ -47,7 +57,7 @@ func (c *Client) SetAccountRules(ctx context.Context, rules AccountRules) ([]Uni
 	var out struct {
 		Totals []UnitTotal `json:"totals"`
 	}
-	err := c.changeJSON(ctx, http.MethodPut, accountsPath, rules, &out)
+	err := c.changeJSON(ctx, http.MethodPut, accountsPath+"?new_book=node", rules, &out)
 	return out.Totals, err
 }
 

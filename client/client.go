@@ -215,6 +215,9 @@ func New(endpoints []string, opts Options) (*Client, error) {
 	for _, s := range []*writeSharer{&c.sharing.writes, &c.sharing.batches, &c.sharing.proven} {
 		s.isTentative, s.gathers, s.isSerial = writeResult.isRejection, s != &c.sharing.writes, s == &c.sharing.proven
 	}
+	for _, s := range []*transferSharer{&c.sharing.transfers, &c.sharing.provenTransfers} {
+		s.isTentative, s.gathers, s.isSerial = (*transferReply).isRejection, true, s == &c.sharing.provenTransfers
+	}
 	c.opts.NoSharing = opts.NoSharing || hasCallHeader(opts.Header)
 	c.needsSignature, c.guard = c.verifiesReads, &c.checkpoints
 	for _, e := range endpoints {

@@ -69,6 +69,13 @@ const (
 	CodeRuleViolated Code = "rule_violated"
 	CodeBookNotFound Code = "book_not_found"
 
+	// These decline a transfer, or reject a capture or a change of terms; see [AccountTerms].
+	CodeAccountFrozen Code = "account_frozen"
+	CodeAccountClosed Code = "account_closed"
+	// CodeEarlierUndecided (409) means that a transfer depends on an earlier one of its list that has no
+	// outcome. Repeat both in their order.
+	CodeEarlierUndecided Code = "earlier_undecided"
+
 	// CodeAttemptCancelled (409) means that another call with the idempotency key was rejected while this
 	// one was in progress. The write was not applied.
 	CodeAttemptCancelled Code = "attempt_cancelled"
@@ -165,7 +172,7 @@ func (e *Error) isServerFailure() bool { return e.Status >= http.StatusInternalS
 // its connection.
 func (e *Error) markAfterFailure(r *call) {
 	e.mayFollowWrite = true
-	if r.isRepeatedByKey() {
+	if r.key != "" {
 		e.IdempotencyKey = r.key
 		e.RepeatUntil = r.first.repeatUntil
 	}
@@ -189,7 +196,7 @@ func IsCode(err error, codes ...Code) bool {
 // retry the write with the same IdempotencyKey until RepeatUntil, because the write is applied at most
 // once while the ledger remembers the key.
 type OutcomeUnknownError struct {
-	IdempotencyKey string // empty for admin changes and for a Writer's flush, which can be retried unchanged
+	IdempotencyKey string // empty for transfers, terms, admin changes and a Writer's flush, which can be retried unchanged
 	Err            error  // the error of the last attempt
 	// RepeatUntil is when the ledger may forget IdempotencyKey: [GeneratedKeyRetention] or more after the
 	// first attempt if the client has generated the key, and otherwise 24 hours after it. That assumes the
@@ -215,6 +222,16 @@ func (e *OutcomeUnknownError) Error() string {
 }
 
 func (e *OutcomeUnknownError) Unwrap() error { return e.Err }
+
+func isOutcomeUnknown(err error) bool { return errors.As(err, new(*OutcomeUnknownError)) }
+
+// withoutIdempotencyKey returns the cause of an unknown outcome, and any other error unchanged.
+func withoutIdempotencyKey(err error) error {
+	if unknown, ok := errors.AsType[*OutcomeUnknownError](err); ok {
+		return unknown.Err
+	}
+	return err
+}
 
 // A ProtocolError indicates a response that violates the HTTP API.
 type ProtocolError struct {

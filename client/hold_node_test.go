@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
-	"net/http"
 	"os"
 	"strings"
 	"testing"
@@ -13,7 +12,6 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/internal/payments/integer"
 	"github.com/scribe-ledger/scribe/internal/payments/transfer"
 	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
@@ -75,7 +73,7 @@ func describeHoldResult(r client.TransferResult, err error) string {
 	case errors.Is(err, client.ErrHoldExceeded):
 		return "hold_exceeded"
 	case errors.Is(err, client.ErrHoldNotDue):
-		return "not_due"
+		return "hold_not_due"
 	case isRejection:
 		return strings.TrimSpace(string(rejection.Code) + " " + rejection.Rule)
 	case err != nil:
@@ -96,19 +94,7 @@ func (h holdCall) perform(t *testing.T, c *client.Client, key string) (result cl
 	case transfer.Void:
 		return c.Void(t.Context(), key)
 	}
-
-	record := transfer.Record{Outcome: transfer.Applied, Hold: &transfer.Hold{Action: transfer.Void}, Adds: h.Adds,
-		Data: []byte(`{"expired":true}`), Salt: strings.Repeat("0", 32)}
-	ops := []client.BatchOp{{Op: client.OpPut, Key: key + transfer.CloseSuffix, Value: record.Encode(),
-		ContentType: integer.TransferContentType, If: client.IfAbsent()}}
-	for _, add := range adds {
-		ops = append(ops, client.BatchOp{Op: client.OpAdd, Key: add.Key, Amount: add.Amount, Min: add.Min})
-	}
-	receipt, err := c.Batch(t.Context(), ops, "")
-	if client.IsCode(err, client.CodePreconditionFailed, client.CodeRuleViolated) {
-		return client.TransferResult{Outcome: "rejected", Proven: client.Proven{Guarantee: client.Current}}, nil
-	}
-	return client.TransferResult{Outcome: client.TransferApplied, Proven: receipt.Proven}, err
+	return c.ExpireHold(t.Context(), key)
 }
 
 func (v *holdVectors) open(t *testing.T, c *client.Client) {
@@ -130,83 +116,32 @@ func (v *holdVectors) readBalances(t *testing.T, c *client.Client) string {
 }
 
 func TestHoldOrdersOnANode(t *testing.T) {
-	server, verifying := startBook(t, nodetest.ServerOptions{})
-	for kind, c := range map[string]*client.Client{"plain": server.Client, "verifying": server.Connect(verifying)} {
-		for i, order := range loadHoldVectors(t, "").Orders {
-			v := loadHoldVectors(t, fmt.Sprint(kind, i))
-			v.open(t, c)
+	synctest.Test(t, func(t *testing.T) {
+		server, verifying := startBook(t, nodetest.ServerOptions{UsesPipes: true})
+		for kind, c := range map[string]*client.Client{"plain": server.Client, "verifying": server.Connect(verifying)} {
+			for i, order := range loadHoldVectors(t, "").Orders {
+				v := loadHoldVectors(t, fmt.Sprint(kind, i))
+				v.open(t, c)
 
-			for n, step := range order {
-				name, want := strings.Trim(string(step[0]), `"`), strings.Trim(string(step[1]), `"`)
-				result, err := v.Calls[name].perform(t, c, v.Key)
-				got, balances := describeHoldResult(result, err), v.readBalances(t, server.Client)
-				if got != want || balances != string(step[2]) {
-					t.Fatalf("%s, order %d, step %d, %s: got %s and %s, want %s and %s", kind, i, n, name, got, balances, want, step[2])
-				}
+				for n, step := range order {
+					name, want := strings.Trim(string(step[0]), `"`), strings.Trim(string(step[1]), `"`)
+					if name == "expire" && want == "applied" {
+						time.Sleep(2 * time.Second)
+					}
+					result, err := v.Calls[name].perform(t, c, v.Key)
+					got, balances := describeHoldResult(result, err), v.readBalances(t, server.Client)
+					if got != want || balances != string(step[2]) {
+						t.Fatalf("%s, order %d, step %d, %s: got %s and %s, want %s and %s", kind, i, n, name, got, balances, want, step[2])
+					}
 
-				isProven := result.Proven.Guarantee == client.Current && !result.AmountsUnproven
-				if kind == "verifying" && err == nil && !isProven {
-					t.Errorf("order %d, step %d: %+v is not proven", i, n, result)
+					isProven := result.Proven.Guarantee == client.Current && !result.AmountsUnproven
+					if kind == "verifying" && err == nil && !isProven {
+						t.Errorf("order %d, step %d: %+v is not proven", i, n, result)
+					}
 				}
 			}
 		}
-	}
-}
-
-// A holdInterceptor calls before ahead of each request, and after with each response.
-type holdInterceptor struct {
-	http.RoundTripper
-	before func(*http.Request)
-	after  func(*http.Response)
-}
-
-func (h *holdInterceptor) RoundTrip(r *http.Request) (*http.Response, error) {
-	if h.before != nil {
-		h.before(r)
-	}
-	response, err := h.RoundTripper.RoundTrip(r)
-	if err == nil && h.after != nil {
-		h.after(response)
-	}
-	return response, err
-}
-
-func TestClosingThatIsOvertaken(t *testing.T) {
-	server, verifying := startBook(t, nodetest.ServerOptions{})
-	interceptor := &holdInterceptor{RoundTripper: server.Transport}
-	verifying.HTTPClient = &http.Client{Transport: interceptor}
-	c := server.Connect(verifying)
-
-	// Each of the other calls runs between a read of the call and its write.
-	for i, tc := range []struct{ earlier, call, others, want, balances string }{
-		{"", "void", "reserve", "applied", "[100,0,0]"},
-		{"", "void", "void", "declined:voided", "[100,0,0]"},
-		{"", "void", "reserve capture_part", "conflict", "[70,0,30]"},
-		{"reserve", "capture_part", "void", "conflict", "[100,0,0]"},
-		{"reserve", "capture_part", "capture_part", "applied_before", "[70,0,30]"},
-	} {
-		v := loadHoldVectors(t, fmt.Sprint(i))
-		v.open(t, server.Client)
-		perform := func(name string) {
-			_, err := v.Calls[name].perform(t, server.Client, v.Key)
-			testkit.NoError(t, err)
-		}
-		if tc.earlier != "" {
-			perform(tc.earlier)
-		}
-
-		others := strings.Fields(tc.others)
-		interceptor.before = func(r *http.Request) {
-			if strings.HasPrefix(r.URL.Path, "/v1/batch") && len(others) > 0 {
-				perform(others[0])
-				others = others[1:]
-			}
-		}
-		got := describeHoldResult(v.Calls[tc.call].perform(t, c, v.Key))
-		if balances := v.readBalances(t, server.Client); got != tc.want || balances != tc.balances {
-			t.Errorf("%+v: got %s and %s", tc, got, balances)
-		}
-	}
+	})
 }
 
 func TestHoldWithASubjectIsRedeliveredAfterItsErasure(t *testing.T) {
@@ -235,14 +170,13 @@ func TestHoldWithASubjectIsRedeliveredAfterItsErasure(t *testing.T) {
 func TestHoldExpiresByTwoClocks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server, verifying := startBook(t, nodetest.ServerOptions{UsesPipes: true})
-		var nodeLead time.Duration
-		setDate := func(r *http.Response) { r.Header.Set("Date", time.Now().Add(nodeLead).UTC().Format(http.TimeFormat)) }
-		verifying.HTTPClient = &http.Client{Transport: &holdInterceptor{RoundTripper: server.Transport, after: setDate}}
+		var ownLead time.Duration
+		verifying.Now = func() time.Time { return time.Now().Add(ownLead) }
 		c, v := server.Connect(verifying), loadHoldVectors(t, "1")
 		v.open(t, c)
 		expire := func(lead time.Duration, want string) {
 			t.Helper()
-			nodeLead = lead
+			ownLead = lead
 			if got := describeHoldResult(c.ExpireHold(t.Context(), v.Key)); got != want {
 				t.Errorf("got %s, want %s", got, want)
 			}
@@ -252,9 +186,9 @@ func TestHoldExpiresByTwoClocks(t *testing.T) {
 		_, err := c.Reserve(t.Context(), client.Reservation{Key: v.Key, Debit: toTransferAdds(v.Calls["reserve"].Adds)[0], Timeout: 1500 * time.Millisecond})
 		testkit.NoError(t, err)
 		time.Sleep(1900 * time.Millisecond) // The timeout was rounded up.
-		expire(time.Hour, "not_due")
+		expire(time.Hour, "hold_not_due")
 		time.Sleep(2 * time.Second)
-		expire(-time.Hour, "not_due")
+		expire(-time.Hour, "hold_not_due")
 		expire(0, "applied")
 		expire(0, "applied_before")
 	})
@@ -275,13 +209,13 @@ func TestRuleViolationIsDefinite(t *testing.T) {
 				Adds: []client.TransferAdd{{Key: from, Amount: big.NewInt(-1)}, {Key: "wallets/shop", Amount: big.NewInt(1)}}}
 		}
 
-		_, err := c.SubmitTransfer(t.Context(), pay("1", "wallets/ann"))
-		check(err, "minimum", "wallets/ann")
+		_, err := c.SubmitTransfer(t.Context(), pay("1", "outside"))
+		check(err, "unit", "outside")
 
 		// The id of the rejected transfer is still open.
-		results, err := c.SubmitTransfers(t.Context(), []client.Transfer{pay("2", "wallets/ann"), pay("1", "wallets/bank")})
+		results, err := c.SubmitTransfers(t.Context(), []client.Transfer{pay("2", "outside"), pay("1", "wallets/bank")})
 		testkit.NoError(t, err)
-		check(results[0].Err, "minimum", "wallets/ann")
+		check(results[0].Err, "unit", "outside")
 		if results[1].Outcome != client.TransferApplied {
 			t.Errorf("%s: the next transfer of the list has %+v", name, results[1])
 		}

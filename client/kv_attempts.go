@@ -49,10 +49,8 @@ type writeCall struct {
 	isRepeat      bool // first is an earlier call's, whose retention is still running
 	isResend      bool // as in call
 	isTransaction bool
-	isTransfer    bool   // as in call
 	position      string // that of the transaction's reads, which the write requires
 	hasChecks     bool   // for a batch
-	lastsLong     Code   // as in call, for a batch
 }
 
 // beginWriteCall starts a call with a key from keyOr. The caller must pass its result to end.
@@ -81,7 +79,6 @@ func (w *writeCall) prepare(ctx context.Context, r *call) {
 	r.hasGeneratedKeys = w.isGenerated
 	r.first = w.first
 	r.isResend = w.isResend
-	r.isTransfer = w.isTransfer
 }
 
 // send is shareWrite for the call's write. It sends the write again if the ledger has cancelled it

@@ -241,6 +241,21 @@ func (wc *writeChecker) acceptBatch(
 	return out, nil
 }
 
+// acceptCommitted is acceptBatch for entries that the node has composed under a new idempotency key, so each
+// add must commit to that key.
+func (wc *writeChecker) acceptCommitted(
+	ctx context.Context, w pendingWrite, requested []requestedOp, out BatchReceipt, proofs *writeProofs,
+) (BatchReceipt, error) {
+	out, err := wc.acceptBatch(ctx, w, requested, out, proofs, true)
+	if err != nil {
+		return BatchReceipt{}, err
+	}
+	if out.Repeated {
+		return BatchReceipt{}, invalidProof("record", "the adds of entry %d do not commit to the request", out.FirstSeq)
+	}
+	return out, nil
+}
+
 // sendBatchInAnyForm sends ops, and asks for the proofs of mode.
 func (w *writeCall) sendBatchInAnyForm(ctx context.Context, ops []BatchOp, mode proofMode) (BatchReceipt, *writeProofs, error) {
 	receipt, proofs, err := w.sendBatch(ctx, ops, mode, shorterForm)
@@ -287,7 +302,7 @@ func (w *writeCall) newBatchCall(ops []BatchOp, mode proofMode, form byteForm) (
 	}
 	r := call{method: http.MethodPost, target: batchPath, body: body, limit: maxProofPageBytes, key: w.key,
 		proofs: mode, header: w.c.addCommitHeader(map[string]string{"Content-Type": "application/json", inheritHeader: "1"})}
-	r.position, r.lastsLong = w.position, w.lastsLong
+	r.position = w.position
 	r.isProven = mode > proveEncrypted || slices.ContainsFunc(ops, func(op BatchOp) bool { return op.Subject != "" })
 	if w.isTransaction {
 		r.header["X-Scribe-Rerun"] = "1" // A list drops it, but a transaction that has read is not listed.

@@ -10,6 +10,9 @@ import (
 	"github.com/scribe-ledger/scribe/internal/server/listwire"
 )
 
+// listedHeaderBytes is an upper bound for the part of a listed write that is not its body.
+const listedHeaderBytes = 256
+
 // Spaces and tabs around an idempotency key are not part of it. The ledger compares keys as bytes, and
 // only HTTP/1.1 removes that white space, so the client trims a key before any request, commitment or
 // table has it.

@@ -53,6 +53,17 @@ func (wc *writeChecker) proveConditions(
 	return proven, nil
 }
 
+// provePreceding proves the newest version of key below seq first. proofs must be verified.
+func (wc *writeChecker) provePreceding(ctx context.Context, key string, first uint64, proofs *writeProofs) (*selection, error) {
+	if first == 0 {
+		return &selection{}, nil // An empty ledger has no version.
+	}
+	if attached := proofs.selectBefore([]string{key}, first); attached != nil {
+		return &attached[0], nil
+	}
+	return wc.versions.proveSelected(ctx, wc.via, key, AsOfSeq(first-1), Consistency{})
+}
+
 // checkPreceding checks operation i of a write that was appended at seq first, against the proven version
 // that its key had before. That is nil if the key had none.
 func (wc *writeChecker) checkPreceding(

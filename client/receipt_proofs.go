@@ -35,6 +35,11 @@ func (wc *writeChecker) modeFor(ctx context.Context, ops []requestedOp, prove bo
 	if len(dependentKeys(ops)) == 0 {
 		return proveEntries
 	}
+	return wc.modeForDependentKeys(ctx)
+}
+
+// modeForDependentKeys returns the proofs that a proven write needs if it depends on the versions of keys.
+func (wc *writeChecker) modeForDependentKeys(ctx context.Context) proofMode {
 	choice, err := wc.planConditions().choose(ctx)
 	switch {
 	case err != nil:

@@ -34,6 +34,9 @@ type sharing struct {
 	gets, staleGets         sharer[string, *Value]
 	txReads                 sharer[[]string, *Values]
 	writes, batches, proven writeSharer
+
+	transfers, provenTransfers transferSharer
+
 	// nextPin is the unverified size of the checkpoint in the last response with proofs of writes. The next
 	// request often starts before that checkpoint becomes the pin, and needs a consistency proof from there.
 	// A wrong size only costs a request for the right proof.

@@ -17,19 +17,21 @@ import (
 
 // An amountCheck compares an applied record with the entries that follow it.
 type amountCheck struct {
-	stored   *Value // the record's entry
-	adds     []transfer.Add
-	firstSeq uint64   // of the first add's entry
-	bound    []*Entry // see bind
+	stored *Value // the record's entry
+	adds   []transfer.Add
+	// requested has the same keys and amounts with this call's bounds, in any order of the keys.
+	requested []transfer.Add
+	firstSeq  uint64   // of the first add's entry
+	bound     []*Entry // see bind
 
 	isProven bool
 	err      error // a failed verification
 }
 
-// newAmountCheck returns the check of a value that is a valid record.
-func newAmountCheck(stored *Value) *amountCheck {
-	record, _ := parseTransferRecord(stored)
-	return &amountCheck{stored: stored, adds: record.Adds, firstSeq: record.FirstAddSeq(stored.Seq)}
+// newAmountCheck returns the check of the record in stored, which has applied t before.
+func (t *transferCall) newAmountCheck(found transfer.Finding, stored *Value) *amountCheck {
+	own, _ := t.NewRecord(found.Reservation) // It has the same content as a stored record.
+	return &amountCheck{stored: stored, adds: found.Record.Adds, requested: own.Adds, firstSeq: found.Record.FirstAddSeq(stored.Seq)}
 }
 
 // bind keeps the leading entries that must be adds of the record's own batch.
@@ -89,8 +91,25 @@ func (k *amountCheck) checkChanges(opening func(key string, guess *big.Int) (ope
 		}
 		written[e.Key] = openingBalance{balance: after, isLive: true}
 	}
-	k.isProven = len(k.bound) == len(k.adds)
+	k.isProven = len(k.bound) == len(k.adds) && k.keepsRequestedBounds()
 	return nil
+}
+
+// keepsRequestedBounds reports whether the balances are within the bounds of this call. A breach is no
+// forgery, because the earlier call may have had other bounds. All entries must be bound.
+func (k *amountCheck) keepsRequestedBounds() bool {
+	balances := make(map[string][]*big.Int)
+	for _, e := range k.bound {
+		balances[e.Key] = append(balances[e.Key], balanceOfEntry(e))
+	}
+
+	for _, add := range k.requested {
+		if add.CheckBounds(balances[add.Key][0]) != nil {
+			return false
+		}
+		balances[add.Key] = balances[add.Key][1:]
+	}
+	return true
 }
 
 // checkAmounts runs the checks with shared reads. A check that the server cannot serve stays unproven,

@@ -68,7 +68,6 @@ type call struct {
 	first            firstAttempt
 	hasGeneratedKeys bool        // the client generated the idempotency key, or those in the body
 	isResend         bool        // an earlier attempt of the write may have been applied, or has got a 5xx
-	isTransfer       bool        // its record protects the write, so it needs neither its age nor its key
 	sent             sentRequest // of the write's latest attempt
 
 	countsRejections bool // send rejections in its header
@@ -119,9 +118,6 @@ func (r *call) checkSendable(ctx context.Context) error {
 
 // isWrite reports whether r can change the ledger.
 func (r *call) isWrite() bool { return r.key != "" || r.change }
-
-// isRepeatedByKey reports whether a caller repeats r with its idempotency key.
-func (r *call) isRepeatedByKey() bool { return r.key != "" && !r.isTransfer }
 
 // outcomeUnknown wraps the error of a write that may have been applied. For a read it returns err.
 func (r *call) outcomeUnknown(err error) error {

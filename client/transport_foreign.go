@@ -39,6 +39,8 @@ var responseForms = []struct {
 	{"/v1/kv/", hasField("seq")},
 	{"/v1/erasable/", hasField("seq")},
 	{batchPath, hasField("first_seq", "tree_size")},
+	{transfersPath, hasField("outcome", "results")},
+	{termsPath, hasField("terms")},
 	{streamPath, hasField("seq", "first_seq", "tree_size", "detail")},
 	{"/v1/idempotency/", hasField("first_seq")},
 	{getPath, hasField("entries")},

@@ -67,7 +67,7 @@ func (f firstAttempt) formatRetention() string {
 
 // setResendHeaders sets the retention of a write, and the age of a resend. It reports whether that is late.
 func (d *dispatcher) setResendHeaders(h http.Header, r *call) (isLate bool) {
-	statesAge := r.isResend && !r.isTransfer && !r.first.sent.wall.IsZero()
+	statesAge := r.isResend && !r.first.sent.wall.IsZero()
 	if statesAge {
 		return r.first.setHeadersAt(h, d.readClocks())
 	}

@@ -307,7 +307,7 @@ func (s *retryState) failure() error {
 
 	// A proxy that retries by itself may have applied the write before it passed on a node's 5xx. That
 	// response has the idempotency key, so a later failure must not hide it.
-	hidesKey := s.r.isRepeatedByKey() && mayFollowWrite(s.serverErr) && !errors.As(s.err, new(*Error))
+	hidesKey := s.r.key != "" && mayFollowWrite(s.serverErr) && !errors.As(s.err, new(*Error))
 	if hidesKey {
 		return fmt.Errorf("%w, after %w", s.err, s.serverErr)
 	}

@@ -12,6 +12,7 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/payments/integer"
+	"github.com/scribe-ledger/scribe/internal/payments/terms"
 )
 
 // ErrTxDone is the error of a Tx that is used after its function has returned.
@@ -260,9 +261,10 @@ func (tx *Tx) applyAdds(key string, v *Value) (*Value, error) {
 	if v == nil && tx.addsByKey[key][0].If == IfExists() {
 		return nil, tx.missingAccount(key)
 	}
-	x := zeroOperand()
+	x, contentType := zeroOperand(), integer.ContentType
 	if v != nil {
 		x = parseOperand(v.Data, v.Subject != "" || v.SubjectID != "")
+		contentType += terms.Of(v.ContentType).String()
 	}
 	for _, op := range tx.addsByKey[key] {
 		x = x.apply(op)
@@ -271,7 +273,7 @@ func (tx *Tx) applyAdds(key string, v *Value) (*Value, error) {
 		return nil, &Error{Endpoint: tx.snapshot.c.describe(), Status: http.StatusConflict, Code: x.rejection, Key: key, Balance: x.balance,
 			Detail: fmt.Sprintf("an add to %q fails in this transaction", key)}
 	}
-	return &Value{Data: x.balance.Append(nil, 10), ContentType: integer.ContentType}, nil
+	return &Value{Data: x.balance.Append(nil, 10), ContentType: contentType}, nil
 }
 
 // discardAdds removes the buffered adds of key. It evaluates them first, because other writes of

@@ -1,0 +1,124 @@
+package client
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/scribe-ledger/scribe/internal/payments/transfer"
+)
+
+// Validate returns the reason why [Client.SubmitTransfers] would reject t as invalid, or nil. It sends no
+// request.
+func (t *Transfer) Validate() error {
+	_, err := t.newCall()
+	return err
+}
+
+// A transferCall is one call for a valid transfer. All its attempts have the same salt.
+type transferCall struct {
+	transfer.Request
+
+	// prepareTransfer sets these.
+	body    []byte
+	mode    proofMode
+	pending pendingWrite // only with verifier keys
+
+	mu       sync.Mutex // guards the fields below, because a shared request can outlive the call
+	attempts int        // that may have made the transfer, or may still make it
+	isOver   bool       // the call has its result, so no further attempt may begin
+}
+
+func (t *Transfer) newCall() (*transferCall, error) {
+	if err := checkSubject(t.Subject); err != nil {
+		return nil, err
+	}
+	data, err := json.Marshal(t.Data)
+	if err != nil {
+		return nil, fmt.Errorf("its data is not JSON: %w", err)
+	}
+	hold, err := t.Hold.toRequested()
+	if err != nil {
+		return nil, err
+	}
+
+	adds := make([]transfer.Add, len(t.Adds))
+	for i, add := range t.Adds {
+		adds[i] = transfer.Add{Key: add.Key, Amount: decimalOrEmpty(add.Amount), Min: decimalOrEmpty(add.Min),
+			Max: decimalOrEmpty(add.Max), IfExists: add.IfExists, Force: add.Force}
+	}
+
+	call := &transferCall{Request: transfer.Request{Key: t.Key, Adds: adds, Hold: hold, Data: transfer.CleanData(data),
+		Subject: t.Subject, Salt: transfer.NewSalt()}}
+	return call, call.Validate()
+}
+
+// toRequested converts s, which may be nil.
+func (s *HoldStep) toRequested() (*transfer.Hold, error) {
+	switch {
+	case s == nil:
+		return nil, nil
+	case s.Action != HoldReserve && s.Timeout != 0:
+		return nil, errors.New("only a reservation has a timeout")
+	case s.Action != HoldReserve:
+		return &transfer.Hold{Action: string(s.Action)}, nil
+	case s.Timeout <= 0 || s.Timeout > transfer.MaxTimeout*time.Second:
+		return nil, fmt.Errorf("its timeout is %v, but must be positive and at most 100 years", s.Timeout)
+	}
+
+	seconds := (s.Timeout + time.Second - 1) / time.Second
+	return &transfer.Hold{Action: transfer.Reserve, Timeout: strconv.FormatInt(int64(seconds), 10)}, nil
+}
+
+// countAdds returns the number of adds in the record that applies t.
+func (t *transferCall) countAdds() int {
+	switch {
+	case t.IsClosing():
+		return len(t.Adds) + 2
+	case t.Hold != nil:
+		return len(t.Adds) + 1
+	}
+	return len(t.Adds)
+}
+
+// countEntries returns the number of entries that applying t appends.
+func (t *transferCall) countEntries() int {
+	if t.Subject != "" {
+		return 2 + t.countAdds()
+	}
+	return 1 + t.countAdds()
+}
+
+// beginAttempt must precede each request for t. It reports false if the call is over.
+func (t *transferCall) beginAttempt() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !t.isOver {
+		t.attempts++
+	}
+	return !t.isOver
+}
+
+// failAttempt records the error of an attempt, which has made nothing unless its outcome is unknown.
+func (t *transferCall) failAttempt(err error) {
+	if isOutcomeUnknown(err) {
+		return
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.attempts--
+}
+
+// fail ends the call without an outcome. The error is definite only if every attempt has made nothing.
+func (t *transferCall) fail(err error) TransferResult {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.isOver = true
+	if t.attempts > 0 {
+		err = &OutcomeUnknownError{Err: withoutIdempotencyKey(err)}
+	}
+	return TransferResult{Outcome: TransferUnknown, Err: err}
+}
