@@ -76,7 +76,7 @@ func servePreflight(c *call) error {
 		h["Access-Control-Allow-Headers"] = slices.Clone(names)
 	}
 	h["Vary"] = []string{"Origin, Access-Control-Request-Headers"}
-	c.resp.head.add("Access-Control-Allow-Methods", "GET, HEAD, PUT, POST, DELETE")
+	c.resp.head.add("Access-Control-Allow-Methods", "GET, HEAD, PUT, POST, PATCH, DELETE")
 	c.resp.head.add("Access-Control-Max-Age", "600")
 	c.resp.send(http.StatusNoContent, nil)
 	return nil

@@ -20,12 +20,18 @@ type totalJSON struct {
 	Accounts    uint64 `json:"accounts"`
 	Sum         string `json:"sum"`
 	OutOfBounds uint64 `json:"out_of_bounds"`
+	WithTerms   uint64 `json:"with_terms,omitempty"`
+}
+
+type bookJSON struct {
+	*accounts.Book
+	Version string `json:"version"`
 }
 
 type bookListJSON struct {
-	Books   []*accounts.Book `json:"books"`
-	Closed  []string         `json:"closed,omitempty"` // the records prefixes of those whose tenant is closed
-	Dropped []string         `json:"dropped,omitempty"`
+	Books   []bookJSON `json:"books"`
+	Closed  []string   `json:"closed,omitempty"` // the records prefixes of those whose tenant is closed
+	Dropped []string   `json:"dropped,omitempty"`
 }
 
 // listBooks serves GET /v1/accounts. A caller sees the books whose entry of rules it may read.
@@ -40,12 +46,12 @@ func (h accountsHandler) listBooks(c *call) error {
 
 	table, keys := h.backend.Reads.Books(), c.auth.newestKeys()
 	mayRead := func(records string) bool { return c.auth.checkKey([]byte(records+accounts.RulesSuffix)) == nil }
-	list := bookListJSON{Books: []*accounts.Book{}}
+	list := bookListJSON{Books: []bookJSON{}}
 	for _, b := range table.Books() {
 		if !mayRead(b.Records) {
 			continue
 		}
-		list.Books = append(list.Books, b)
+		list.Books = append(list.Books, bookJSON{b, b.Version()})
 		if keys.IsClosed([]byte(b.Records)) {
 			list.Closed = append(list.Closed, b.Records)
 		}
@@ -60,6 +66,18 @@ func (h accountsHandler) listBooks(c *call) error {
 
 // setBook serves PUT /v1/accounts.
 func (h accountsHandler) setBook(c *call) error {
+	q, err := c.req.parseQuery()
+	if err != nil {
+		return err
+	}
+	kind, prefersNode, err := q.get("new_book")
+	if err != nil {
+		return err
+	}
+	if prefersNode && kind != accounts.DecidedByNode {
+		return badRequest("new_book must be " + accounts.DecidedByNode + ", or absent")
+	}
+
 	body, err := c.body.readAll(accounts.MaxDocumentBytes, func() error { return accounts.ErrTooLarge })
 	if err != nil {
 		return err
@@ -69,19 +87,26 @@ func (h accountsHandler) setBook(c *call) error {
 		return err
 	}
 
-	found, err := h.changeBook(c, bookplan.Change{Records: r.Records, Book: &r.Book, PartialPrefix: r.PartialPrefix})
+	found, err := h.changeBook(c, bookplan.Change{Records: r.Records, Book: &r.Book, PartialPrefix: r.PartialPrefix,
+		BaseVersion: r.BaseVersion, PrefersNode: prefersNode})
 	if err != nil {
 		return err
 	}
 
 	totals := []totalJSON{}
 	for _, t := range found {
-		totals = append(totals, totalJSON{t.Unit, t.Accounts, t.Sum.String(), t.OutOfBounds})
+		totals = append(totals, totalJSON{t.Unit, t.Accounts, t.Sum.String(), t.OutOfBounds, t.WithTerms})
+	}
+
+	var decidedBy string
+	if h.backend.Reads.Books().Book(r.Records).IsDecidedByNode() {
+		decidedBy = accounts.DecidedByNode
 	}
 	return c.resp.encodeJSON(http.StatusOK, struct {
-		Records string      `json:"records"`
-		Totals  []totalJSON `json:"totals"`
-	}{r.Records, totals})
+		Records   string      `json:"records"`
+		DecidedBy string      `json:"decided_by,omitempty"`
+		Totals    []totalJSON `json:"totals"`
+	}{r.Records, decidedBy, totals})
 }
 
 // dropBook serves DELETE /v1/accounts.
@@ -126,8 +151,11 @@ func (h accountsHandler) changeBook(c *call, change bookplan.Change) ([]accounts
 // violationProblem returns the problem of a broken rule. A document that is invalid by itself is a bad request.
 func violationProblem(v *accounts.Violation) *problem {
 	p := &problem{status: http.StatusConflict, code: codeRuleViolated, cause: v, rule: v.Rule, detail: v.Error()}
-	if v.Rule == accounts.RuleDocument {
+	switch v.Rule {
+	case accounts.RuleDocument:
 		p.status = http.StatusBadRequest
+	case accounts.RuleTermsBy, accounts.RuleForceBy:
+		p.status, p.code = http.StatusForbidden, codeForbidden
 	}
 	if v.Key != "" {
 		p.key = []byte(v.Key)

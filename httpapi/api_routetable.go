@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/payments/accounts"
+	"github.com/scribe-ledger/scribe/internal/payments/terms"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
@@ -60,6 +61,12 @@ func (h kvHandler) routes() []routeSpec {
 		{pattern: "POST /v1/batch", class: classBatch, handler: on(kvHandler.writeBatch),
 			needs: anyOf(access.Write), audit: notAudited, writes: true, batch: true, common: true, homeName: "batch",
 			params: paramNames(receiptParams)},
+		{pattern: "POST /v1/transfers", class: classBatch, handler: on(kvHandler.decideTransfers),
+			needs: anyOf(access.Write), audit: notAudited, writes: true, common: true,
+			params: paramNames("prove since view")},
+		{pattern: "PATCH /v1/terms/*key", class: classBatch, handler: on(kvHandler.changeTerms),
+			needs: anyOf(access.Write), audit: notAudited, writes: true, level: terms.Level,
+			params: paramNames("prove since view")},
 		// The route reports only the caller's own writes.
 		{pattern: "GET /v1/idempotency/*key", class: classEntries, handler: on(kvHandler.getOutcome),
 			needs: anyOf(access.Write)},
@@ -187,7 +194,8 @@ func (h accountsHandler) routes() []routeSpec {
 		{pattern: "GET /v1/accounts", class: classManifest, handler: on(accountsHandler.listBooks),
 			needs: anyOf(access.Inspect, access.Operate), params: paramNames(freshParams)},
 		{pattern: "PUT /v1/accounts", class: classAdmin, handler: on(accountsHandler.setBook),
-			needs: anyOf(access.Administer), audit: AuditAdmin, writes: true, level: accounts.Level},
+			needs: anyOf(access.Administer), audit: AuditAdmin, writes: true, level: accounts.Level,
+			params: paramNames("new_book")},
 		{pattern: "DELETE /v1/accounts", class: classAdmin, handler: on(accountsHandler.dropBook),
 			needs: anyOf(access.Administer), audit: AuditAdmin, writes: true, level: accounts.Level,
 			params: paramNames("records")},

@@ -6,7 +6,9 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/cluster/bookplan"
 	"github.com/scribe-ledger/scribe/internal/cluster/failover"
+	"github.com/scribe-ledger/scribe/internal/cluster/transferplan"
 	"github.com/scribe-ledger/scribe/internal/payments/accounts"
+	"github.com/scribe-ledger/scribe/internal/payments/transfer"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/retention"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
@@ -74,8 +76,10 @@ type KeyManager interface {
 	CheckAdmins() error
 }
 
-// BookManager declares, changes and drops books.
+// BookManager declares, changes and drops books, and decides transfers.
 type BookManager interface {
+	PlanTransfers(caller transferplan.Caller, list *transfer.List) *transferplan.Plan
+	DecideTransfers(newContext func() context.Context, plan *transferplan.Plan) error
 	ChangeBook(ctx context.Context, c bookplan.Change) ([]accounts.Total, error)
 }
 

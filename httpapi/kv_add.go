@@ -33,8 +33,16 @@ func explainAdd(cmd *ledger.Command, err error) error {
 		explainSum(codeOverflow, "not fit in a signed 128-bit integer")
 	case command.BelowMin:
 		explainSum(codeBoundViolated, "be below the minimum "+op.Add.Min.String())
-	default:
+	case command.AboveMax:
 		explainSum(codeBoundViolated, "be above the maximum "+op.Add.Max.String())
+	case command.BelowLimit:
+		explainSum(codeBoundViolated, "be below the account's minimum")
+	case command.AboveLimit:
+		explainSum(codeBoundViolated, "be above the account's maximum")
+	case command.Frozen:
+		p.code, p.balance, p.detail = codeAccountFrozen, balance, "the account is frozen"
+	default:
+		p.code, p.balance, p.detail = codeAccountClosed, balance, "the account is closed"
 	}
 	p.detail = fmt.Sprintf("cannot add %v to %.200q: %s", op.Add.Amount, op.Key, p.detail)
 	return p

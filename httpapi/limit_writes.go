@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/quota"
+	"github.com/scribe-ledger/scribe/internal/cluster/transferplan"
 	"github.com/scribe-ledger/scribe/internal/server/listwire"
 	"github.com/scribe-ledger/scribe/ledger"
 )
@@ -73,12 +74,10 @@ func newWriteLimits() writeLimits {
 
 // writeSingle writes a command that is not part of a list or a stream.
 func (h kvHandler) writeSingle(c *call, cmd *ledger.Command) (rc ledger.Receipt, err error) {
-	who := c.req.origin.Caller
-	if !h.writes.single.Enter(who) {
-		return rc, overloaded("too many of your writes are waiting to commit; nothing was applied")
+	if err := h.enterSingle(c); err != nil {
+		return rc, err
 	}
-	defer h.writes.single.Leave(who)
-	h.writes.writers.note(who, time.Now())
+	defer h.writes.single.Leave(c.req.origin.Caller)
 	if err := c.admitConditions(cmd); err != nil {
 		return rc, err
 	}
@@ -89,17 +88,50 @@ func (h kvHandler) writeSingle(c *call, cmd *ledger.Command) (rc ledger.Receipt,
 	return rc, c.explainRejection(cmd, err)
 }
 
+// enterSingle counts a single write as uncommitted. Unless it fails, the caller must leave h.writes.single.
+func (h kvHandler) enterSingle(c *call) error {
+	who := c.req.origin.Caller
+	if !h.writes.single.Enter(who) {
+		return overloaded("too many of your writes are waiting to commit; nothing was applied")
+	}
+	h.writes.writers.note(who, time.Now())
+	return nil
+}
+
 // writeListed writes the commands of a list.
 func (h kvHandler) writeListed(c *call, commands []*ledger.Command) (results []ledger.Result, err error) {
-	isAlone := h.writes.writers.note(c.req.origin.Caller, time.Now())
-	pools := []*quota.Slots{h.writes.contended, h.writes.listed}
-	if isAlone {
-		pools = []*quota.Slots{h.writes.listed}
+	write := func(ctx context.Context) { results = h.backend.Member.Writes.WriteAll(ctx, commands) }
+	err = c.writeInTurn(len(commands), write, h.poolsOfList(c)...)
+	return results, err
+}
+
+// poolsOfList returns the pools from which each write of a list needs a slot.
+func (h kvHandler) poolsOfList(c *call) []*quota.Slots {
+	if isAlone := h.writes.writers.note(c.req.origin.Caller, time.Now()); isAlone {
+		return []*quota.Slots{h.writes.listed}
+	}
+	return []*quota.Slots{h.writes.contended, h.writes.listed}
+}
+
+// writeTransfers decides the transfers of a plan, whose request has bodyBytes.
+func (h kvHandler) writeTransfers(c *call, plan *transferplan.Plan, bodyBytes int) error {
+	slots, pools := largeSlotsFor(bodyBytes), []*quota.Slots{h.writes.large}
+	if len(plan.Results) > 1 {
+		slots, pools = len(plan.Results), h.poolsOfList(c)
+	} else {
+		if err := h.enterSingle(c); err != nil {
+			return err
+		}
+		defer h.writes.single.Leave(c.req.origin.Caller)
 	}
 
-	write := func(ctx context.Context) { results = h.backend.Member.Writes.WriteAll(ctx, commands) }
-	err = c.writeInTurn(len(commands), write, pools...)
-	return results, err
+	var failure error
+	newContext := func() context.Context { return c.req.deadlineContext() }
+	write := func(context.Context) { failure = h.backend.Member.Books.DecideTransfers(newContext, plan) }
+	if err := c.writeInTurn(slots, write, pools...); err != nil {
+		return err
+	}
+	return failure
 }
 
 // largeSlotsOf returns how many of the slots for large writes cmd needs.
@@ -108,6 +140,10 @@ func largeSlotsOf(cmd *ledger.Command) int {
 	for i := range cmd.Ops {
 		size += len(cmd.Ops[i].Value)
 	}
+	return largeSlotsFor(size)
+}
+
+func largeSlotsFor(size int) int {
 	if size < largeWriteBytes {
 		return 0
 	}

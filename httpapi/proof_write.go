@@ -25,20 +25,22 @@ func (p *writeProof) add(cmd *ledger.Command, rc *ledger.Receipt) {
 		return
 	}
 	p.entries = append(p.entries, stateproof.Run{First: rc.FirstSeq, End: rc.FirstSeq + rc.Count})
-	depend := func(key []byte) {
-		if rc.FirstSeq > 0 {
-			p.dependent = append(p.dependent, stateproof.KeyAt{Key: string(key), Before: rc.FirstSeq})
-		}
-	}
 	for i := range cmd.Ops {
 		if op := &cmd.Ops[i]; op.Add != nil || len(op.Conditions) > 0 {
-			depend(op.Key)
+			p.depend(string(op.Key), rc.FirstSeq)
 		}
 	}
 	for _, check := range cmd.Checks {
 		if !check.IsRange {
-			depend(check.Key)
+			p.depend(string(check.Key), rc.FirstSeq)
 		}
+	}
+}
+
+// depend adds a key on whose version before seq a write depends.
+func (p *writeProof) depend(key string, seq uint64) {
+	if seq > 0 {
+		p.dependent = append(p.dependent, stateproof.KeyAt{Key: key, Before: seq})
 	}
 }
 
@@ -49,6 +51,11 @@ func (c *call) appendWriteProof(dst []byte, wait *checkpointWait, cmd *ledger.Co
 	}
 	p := writeProof{checkpointWait: wait}
 	p.add(cmd, rc)
+	return p.appendTo(c, dst)
+}
+
+// appendTo adds the proofs to the JSON document at the end of dst.
+func (p *writeProof) appendTo(c *call, dst []byte) []byte {
 	answer, state := p.build(c)
 	dst = dst[:len(dst)-len("}\n")]
 	if answer != nil {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/keyprefix"
 	"github.com/scribe-ledger/scribe/internal/payments/accounts"
+	"github.com/scribe-ledger/scribe/internal/payments/terms"
 	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 	"github.com/scribe-ledger/scribe/internal/server/request"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
@@ -65,6 +66,12 @@ const (
 	codeAddToSubject      = "add_to_subject"
 	codeRuleViolated      = "rule_violated"
 	codeBookNotFound      = "book_not_found"
+	codeAccountFrozen     = terms.AccountFrozen
+	codeAccountClosed     = terms.AccountClosed
+	codeHoldNotFound      = "hold_not_found"
+	codeHoldExceeded      = "hold_exceeded"
+	codeHoldNotDue        = "hold_not_due"
+	codeUndecided         = "earlier_undecided"
 	codeCancelled         = "attempt_cancelled"
 	codeCorrupt           = "corrupt"
 	codeInternal          = "internal"
@@ -374,6 +381,18 @@ func (p *problem) title() string {
 		return "An account rule is broken"
 	case codeBookNotFound:
 		return "No such book"
+	case codeAccountFrozen:
+		return "The account is frozen"
+	case codeAccountClosed:
+		return "The account is closed"
+	case codeHoldNotFound:
+		return "No such hold"
+	case codeHoldExceeded:
+		return "The capture exceeds its hold"
+	case codeHoldNotDue:
+		return "The hold has not reached its deadline"
+	case codeUndecided:
+		return "An earlier transfer has no outcome"
 	case codeIndexNotFound:
 		return "There is no such index"
 	case codeIndexBuilding:

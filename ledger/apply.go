@@ -76,6 +76,7 @@ type applier struct {
 	members       []byte
 	indexes       indexState
 	erasures      recentErasures
+	lacksOutcome  bool // the previous command was a transfer that got no outcome; see applyTransfer
 
 	sharedWindow atomic.Pointer[manifest.IdempotencyWindow] // window, for other goroutines
 
@@ -94,6 +95,7 @@ type missingLeaf struct {
 func (a *applier) resetTo(state *manifest.State, active *memtable.Table, window *manifest.IdempotencyWindow) {
 	a.active, a.window = active, window
 	a.sharedWindow.Store(window)
+	a.lacksOutcome = false
 	a.next, a.sealedThrough = state.TreeSize, state.TreeSize
 	a.lastTime, a.members = state.LastTime, state.Members
 	a.indexes = indexState{table: a.l.Indexes(), fences: fencePlan{start: a.next}}

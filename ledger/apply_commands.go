@@ -22,6 +22,12 @@ func (a *applier) applyCommand(committed *Committed, res *Result) error {
 
 	// The ledger's time never decreases, even if a new leader's clock is behind.
 	now := max(c.Time, a.lastTime)
+	if c.Write.Decision != nil {
+		return a.applyTransfer(c, now, len(committed.Data), res)
+	}
+
+	// A replay starts after one of the other commands, and could not know of an earlier transfer.
+	a.lacksOutcome = false
 	switch c.Kind {
 	case command.KindWrite, command.KindReconciled, command.KindExtended:
 		return a.applyWrite(c, now, len(committed.Data), res)
@@ -95,7 +101,7 @@ func (a *applier) applyCommand(committed *Committed, res *Result) error {
 //     about an earlier one with its idempotency key.
 //  3. Has the write been applied before? This precedes step 4, because the first attempt has changed
 //     the keys: a retry would fail its own conditions, and report that a successful write has failed.
-//  4. Do its checks and conditions hold? Only this step counts rejections.
+//  4. Do its checks and conditions hold? Only this step counts rejections, and declines transfers.
 //
 // Nothing is appended before all checks have passed, so a write has all of its entries or none.
 func (a *applier) applyWrite(c *command.Command, now int64, commandBytes int, res *Result) error {
@@ -131,8 +137,14 @@ func (a *applier) applyWrite(c *command.Command, now int64, commandBytes int, re
 		return a.applyReplay(use, res)
 	}
 
-	if res.Err, err = a.checkPreconditionsWithRetry(w, found); err == nil && w.CountsRejections {
+	res.Err, err = a.checkPreconditionsWithRetry(w, found)
+	switch {
+	case err != nil:
+		// This member cannot evaluate the conditions.
+	case w.CountsRejections:
 		res.Err, err = a.settleRejections(w, found.KeysUnusedBelow, now, res.Err)
+	case w.Decision != nil && res.Err != nil:
+		res.Err, err = a.declineTransfer(c, res.Err)
 	}
 	if res.Err != nil || err != nil {
 		return err

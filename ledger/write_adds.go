@@ -3,7 +3,6 @@ package ledger
 import (
 	"fmt"
 
-	"github.com/scribe-ledger/scribe/internal/payments/integer"
 	"github.com/scribe-ledger/scribe/ledger/command"
 )
 
@@ -47,18 +46,11 @@ func (s *adder) resolve(op *WriteOp, i int, newest Lookup, b command.Balance) {
 		} else if last != nil {
 			b = command.Balance{}
 		}
-		var sum integer.Int
-		if op.Add != nil {
-			sum, b.Failure = op.Add.To(b)
-		} else {
-			b.Failure = b.CheckZero()
-		}
+
+		b.Failure = op.Resolve(b)
 		if b.Failure != 0 {
 			s.rejected = &AddError{OpIndex: i, Balance: b, Exists: newest.Exists, Seq: newest.Seq}
 			return
-		}
-		if op.Add != nil {
-			op.Value = sum.Append(nil)
 		}
 	}
 	s.earlier[string(op.Key)] = op

@@ -7,6 +7,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/wire"
 	"github.com/scribe-ledger/scribe/internal/payments/integer"
+	"github.com/scribe-ledger/scribe/internal/payments/terms"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/tlog"
 )
@@ -42,14 +43,14 @@ func (op *Op) SetAdd(a *Add) {
 	op.Op, op.Add, op.ContentType, op.Value = tlog.OpPut, a, integer.ContentType, []byte(pendingSum)
 }
 
-// WithCommitments returns a copy of w in which each add commits to its request. Each has a salt of its
-// own, so that the reader of one balance cannot guess another.
+// WithCommitments returns a copy of w in which each add commits to its request, unless it already has a
+// commitment. Each has a salt of its own, so that the reader of one balance cannot guess another.
 func (w *Write) WithCommitments() *Write {
 	out := *w
 	out.Ops = slices.Clone(w.Ops)
 	for i := range out.Ops {
 		a := out.Ops[i].Add
-		if a == nil {
+		if a == nil || integer.IsCommitted(out.Ops[i].ContentType) {
 			continue
 		}
 		r := integer.Request{IdempotencyKey: w.SentKey(), Index: i, Count: len(w.Ops), Amount: a.Amount.String()}
@@ -89,7 +90,7 @@ func CountBalances(ops []Op) (n int) {
 // An AddFailure is the reason why an op that reads a balance is rejected, or 0.
 type AddFailure uint8
 
-// The reasons. The first three can describe a balance.
+// The reasons.
 const (
 	NotInteger AddFailure = 1 + iota
 	BalanceOutOfRange
@@ -98,7 +99,17 @@ const (
 	BelowMin
 	AboveMax
 	NotZero // only for a delete with OnlyZeroBalance
+
+	// The remaining reasons are only for an add with an InBook.
+
+	BelowLimit // of the terms or the rules
+	AboveLimit
+	Frozen
+	Closed
 )
+
+// DescribesValue reports whether f concerns the key's value, whatever the op.
+func (f AddFailure) DescribesValue() bool { return f >= NotInteger && f <= HasSubject }
 
 // A Balance is the value of a key as an add sees it. The zero Balance is that of an absent key.
 type Balance struct {
@@ -106,6 +117,8 @@ type Balance struct {
 	Failure AddFailure // of any add to this value
 	// IsOrdinary indicates an integer without the content type of a balance. It is not encoded.
 	IsOrdinary bool
+	// Terms is encoded only in the lookup of an op with an InBook.
+	Terms terms.Terms
 }
 
 // BalanceOf returns the balance of a key whose newest version is a put with this content.
@@ -114,45 +127,94 @@ func BalanceOf(contentType string, value []byte) Balance {
 	case erasure.IsEnvelope(contentType):
 		return Balance{Failure: HasSubject}
 	case err == nil:
-		return Balance{Value: x, IsOrdinary: !integer.IsBalance(contentType)}
+		return Balance{Value: x, IsOrdinary: !integer.IsBalance(contentType), Terms: terms.Of(contentType)}
 	case errors.Is(err, integer.ErrRange):
 		return Balance{Failure: BalanceOutOfRange}
 	}
 	return Balance{Failure: NotInteger}
 }
 
-// restrict returns b as an op sees it. With onlyBalance, an ordinary value counts as no integer.
-func (b Balance) restrict(onlyBalance bool) Balance {
-	if onlyBalance && b.IsOrdinary {
+// restrict returns the balance as op sees it. An ordinary value can count as no integer.
+func (op *Op) restrict(b Balance) Balance {
+	if op.InBook == nil {
+		b.Terms = terms.Terms{}
+	}
+
+	// An import writes an account's terms without a commitment.
+	isOrdinary := b.IsOrdinary && b.Terms.IsZero()
+	if isOrdinary && (op.OnlyZeroBalance || op.Add.OnlyBalance) {
 		return Balance{Failure: NotInteger}
 	}
 	return b
 }
 
-// CheckZero returns the reason why a delete with OnlyZeroBalance is rejected for b, or 0.
-func (b Balance) CheckZero() AddFailure {
-	b = b.restrict(true)
-	if b.Failure == 0 && b.Value != (integer.Int{}) {
-		return NotZero
-	}
-	return b.Failure
-}
-
-// To returns the result of the add for a balance.
-func (a *Add) To(b Balance) (sum integer.Int, failure AddFailure) {
-	b = b.restrict(a.OnlyBalance)
-	sum, ok := b.Value.Add(a.Amount)
+// Resolve returns the reason why an op that reads a balance is rejected for b, or 0. It gives an add that
+// succeeds its sum, and its account's terms. It can be repeated.
+func (op *Op) Resolve(b Balance) AddFailure {
+	b = op.restrict(b)
 	switch {
 	case b.Failure != 0:
-		failure = b.Failure
-	case !ok:
-		failure = SumOutOfRange
-	case a.HasMin && sum.Cmp(a.Min) < 0:
-		failure = BelowMin
-	case a.HasMax && sum.Cmp(a.Max) > 0:
-		failure = AboveMax
+		return b.Failure
+	case op.OnlyZeroBalance && b.Value != (integer.Int{}):
+		return NotZero
+	case op.OnlyZeroBalance:
+		return 0
 	}
-	return sum, failure
+
+	sum, refusal := op.DecideAdd(b)
+	if refusal != nil {
+		return failureOf(refusal, sum)
+	}
+
+	if op.InBook != nil && op.InBook.Change != nil {
+		changed, isAllowed := op.InBook.Change.Apply(b.Terms)
+		if !isAllowed {
+			return Closed
+		}
+		b.Terms = changed
+	}
+	if !b.Terms.IsZero() {
+		committed, _ := integer.CutParameters(op.ContentType)
+		op.ContentType = committed + b.Terms.String()
+	}
+	op.Value = sum.Append(nil)
+	return 0
+}
+
+// DecideAdd returns the sum of an add and a balance that is an integer, or the reason why the add fails.
+func (op *Op) DecideAdd(b Balance) (integer.Int, *terms.Refusal) {
+	add := terms.Add{Amount: op.Add.Amount}
+	if op.Add.HasMin {
+		add.Request.Min = terms.At(op.Add.Min)
+	}
+	if op.Add.HasMax {
+		add.Request.Max = terms.At(op.Add.Max)
+	}
+	if op.InBook == nil {
+		return add.Decide(b.Value, terms.Terms{})
+	}
+
+	add.Limits = op.InBook.Limits
+	return add.Decide(b.Value, b.Terms)
+}
+
+func failureOf(r *terms.Refusal, sum integer.Int) AddFailure {
+	isBelow := !terms.Bounds{Min: r.Bound}.Contain(sum)
+	switch {
+	case r.Code == terms.AccountClosed:
+		return Closed
+	case r.Code == terms.AccountFrozen:
+		return Frozen
+	case r.Code == terms.Overflow:
+		return SumOutOfRange
+	case r.Source == terms.FromRequest && isBelow:
+		return BelowMin
+	case r.Source == terms.FromRequest:
+		return AboveMax
+	case isBelow:
+		return BelowLimit
+	}
+	return AboveLimit
 }
 
 // Append appends the encoding of a.
@@ -195,7 +257,7 @@ func ParseBalance(data []byte) (Balance, bool) {
 
 func decodeBalance(d *wire.Decoder) Balance {
 	failure := AddFailure(d.U8())
-	d.FailIf(failure > NotZero)
+	d.FailIf(failure > Closed)
 	return Balance{Value: decodeInteger(d), Failure: failure}
 }
 

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/scribe-ledger/scribe/internal/base/wire"
@@ -111,7 +112,7 @@ func (c *Command) Decode(data []byte) error {
 			return fmt.Errorf("%w: %w", ErrMalformed, err)
 		}
 	}
-	if err := c.Write.ValidateChecks(); err != nil {
+	if err := cmp.Or(c.Write.ValidateChecks(), c.Write.validateDecision()); err != nil {
 		return fmt.Errorf("%w: %w", ErrMalformed, err)
 	}
 	if len(c.Write.Claims) > 0 {
@@ -152,6 +153,10 @@ func decodeWrite(d *wire.Decoder, w *Write) {
 
 func decodeOp(d *wire.Decoder, op *Op) {
 	op.Op = tlog.Op(d.U8())
+	if op.Op == opInBook {
+		op.InBook = decodeInBook(d)
+		op.Op = tlog.Op(d.U8())
+	}
 	if op.Op == opAdd || op.Op == opAddToBalance {
 		op.Add = decodeAdd(d)
 		op.Op, op.Add.OnlyBalance = tlog.OpPut, op.Op == opAddToBalance

@@ -130,6 +130,8 @@ func describeWrite(w *Write) string {
 			parts = append(parts, fmt.Sprintf("delete %.64q if its balance is 0", op.Key))
 		} else if op.Op == tlog.OpDelete {
 			parts = append(parts, fmt.Sprintf("delete %.64q", op.Key))
+		} else if op.InBook != nil && op.InBook.Change != nil {
+			parts = append(parts, fmt.Sprintf("change the terms of %.64q", op.Key))
 		} else if op.Add != nil {
 			parts = append(parts, fmt.Sprintf("add %v to %.64q", op.Add.Amount, op.Key))
 		} else {
@@ -137,7 +139,9 @@ func describeWrite(w *Write) string {
 		}
 	}
 	text := strings.Join(parts, ", ")
-	if w.IsBatch {
+	if w.Decision != nil {
+		text = "transfer: " + text
+	} else if w.IsBatch {
 		text = "batch: " + text
 	}
 	for i := range w.Checks {

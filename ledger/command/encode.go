@@ -79,12 +79,21 @@ func (w *Write) validate() (size int, err error) {
 		if op.Add != nil {
 			size += 3 * maxIntegerBytes
 		}
+		if op.InBook != nil {
+			size += maxInBookBytes
+		}
 		for _, c := range op.Conditions {
 			size += c.maxBytes()
 		}
 	}
 	if w.IsExtended() {
 		size += 1 + 4*binary.MaxVarintLen64
+	}
+	if w.Decision != nil {
+		size += w.Decision.maxBytes()
+	}
+	if err := w.validateDecision(); err != nil {
+		return 0, fmt.Errorf("ledger: %w", err)
 	}
 	for i := range w.Checks {
 		size += w.Checks[i].maxBytes()
@@ -114,6 +123,10 @@ func (w *Write) append(b []byte) []byte {
 }
 
 func appendOp(b []byte, op *Op) []byte {
+	if op.InBook != nil {
+		b = op.InBook.append(b)
+	}
+
 	switch {
 	case op.Add != nil && op.Add.OnlyBalance:
 		b = op.Add.Append(append(b, opAddToBalance))

@@ -20,6 +20,7 @@ const (
 	flagRejections
 	flagRerun
 	flagBooks
+	flagDecision
 )
 
 // IsExtended reports whether the write must be encoded as KindExtended.
@@ -53,6 +54,9 @@ func (w *Write) flags() (flags byte) {
 	if w.BookRevision != 0 {
 		flags |= flagBooks
 	}
+	if w.Decision != nil {
+		flags |= flagDecision
+	}
 	return flags
 }
 
@@ -74,6 +78,9 @@ func (w *Write) appendExtension(b []byte, keysUnusedBelow uint64) []byte {
 	}
 	if flags&flagBooks != 0 {
 		b = binary.AppendUvarint(b, w.BookRevision)
+	}
+	if flags&flagDecision != 0 {
+		b = w.Decision.append(b)
 	}
 	return b
 }
@@ -101,6 +108,9 @@ func decodeExtended(d *wire.Decoder, w *Write) (keysUnusedBelow uint64) {
 	}
 	if flags&flagBooks != 0 {
 		w.BookRevision = d.Uvarint()
+	}
+	if flags&flagDecision != 0 {
+		w.Decision = decodeDecision(d)
 	}
 	decodeWrite(d, w)
 	if flags != w.flags() || !w.IsExtended() {

@@ -112,12 +112,21 @@ func (f *Lookups) append(b []byte, ops []Op) []byte {
 	balances := f.Balances
 	for i := range ops {
 		if op := &ops[i]; op.ReadsBalance() {
-			onlyBalance := op.OnlyZeroBalance || op.Add.OnlyBalance
-			b = balances[0].restrict(onlyBalance).Append(b)
+			b = op.appendBalance(b, balances[0])
 			balances = balances[1:]
 		}
 	}
 	return b
+}
+
+// appendBalance appends the lookup result of an op that reads a balance.
+func (op *Op) appendBalance(dst []byte, b Balance) []byte {
+	b = op.restrict(b)
+	dst = b.Append(dst)
+	if op.InBook != nil {
+		dst = appendTerms(dst, b.Terms)
+	}
+	return dst
 }
 
 // decodeLookups decodes the rest of the input, which may be empty, as the lookups for w.
@@ -135,8 +144,17 @@ func decodeLookups(d *wire.Decoder, w *Write) (f Lookups) {
 	for i := range f.Newest {
 		f.Newest[i] = decodeLookup(d, f.Size)
 	}
-	for range CountBalances(w.Ops) {
-		f.Balances = append(f.Balances, decodeBalance(d))
+	for i := range w.Ops {
+		op := &w.Ops[i]
+		if !op.ReadsBalance() {
+			continue
+		}
+
+		balance := decodeBalance(d)
+		if op.InBook != nil {
+			balance.Terms = decodeTerms(d)
+		}
+		f.Balances = append(f.Balances, balance)
 	}
 	return f
 }

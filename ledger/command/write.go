@@ -64,6 +64,7 @@ type Write struct {
 	// BookRevision is the revision of the books against which the node has checked the write. The write is
 	// stale if the ledger has another.
 	BookRevision uint64
+	Decision     *Decision // nil unless the write is a transfer that applying it decides
 
 	// The remaining fields instruct the node that receives the write, and are not encoded.
 
@@ -141,7 +142,8 @@ type Op struct {
 	// Plaintext is the value before the node encrypted it. It is read only for the fields that an
 	// index has in clear, and is never encoded. It is a pointer to keep a large batch small.
 	Plaintext *[]byte
-	Add       *Add // see SetAdd
+	Add       *Add    // see SetAdd
+	InBook    *InBook // the node sets it
 }
 
 // IsPut reports whether the op is a put.
@@ -218,6 +220,9 @@ func (op *Op) validate() error {
 		if err := op.Conditions[i].validate(); err != nil {
 			return err
 		}
+	}
+	if op.InBook != nil {
+		return op.InBook.validate(op)
 	}
 	return nil
 }

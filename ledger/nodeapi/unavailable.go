@@ -13,6 +13,11 @@ func (e *Unavailable) Error() string { return string(e.Reason) + ": " + e.Detail
 // Condition returns e.Cause.
 func (e *Unavailable) Condition() Condition { return e.Cause }
 
+// ErrChainBroken is the result of a write that was not proposed, because it would have overtaken the
+// repetition of an earlier write of its chain.
+var ErrChainBroken = &Unavailable{Reason: NotReady,
+	Detail: "the write was not proposed because an earlier write in the chain was rejected"}
+
 // ErrForgotten is the result of a resend whose idempotency key the ledger may have forgotten. The resend
 // has appended nothing, and repeating it cannot reveal the outcome of its first attempt.
 var ErrForgotten = &Unavailable{Reason: OutcomeUnknown,

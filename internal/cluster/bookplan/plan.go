@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/payments/accounts"
 	"github.com/scribe-ledger/scribe/internal/security/access"
@@ -24,6 +23,10 @@ type Change struct {
 	Book      *accounts.Book // nil for a drop
 	// PartialPrefix confirms the prefixes of the new lines of Book.
 	PartialPrefix bool
+	// BaseVersion, if set, is the version that an existing book must have.
+	BaseVersion string
+	// PrefersNode lets the node decide the book, if the book is new.
+	PrefersNode bool
 }
 
 // Prepare returns the write for c, or nil if the book already has those rules. Unless c is a drop, it also
@@ -41,9 +44,17 @@ func Prepare(ctx context.Context, l *ledger.Ledger, c Change) (*ledger.Command, 
 		return cmd, nil, err
 	}
 
-	book := *c.Book
+	earlier := p.books.Book(c.Records)
+	book := c.Book.Complete(earlier)
 	book.SetBy = c.Principal
-	return p.prepareSet(ctx, &book, c.PartialPrefix)
+	if earlier == nil && c.PrefersNode {
+		book.DecidedBy = accounts.DecidedByNode
+	}
+
+	if err := book.CheckBase(earlier, c.BaseVersion); err != nil {
+		return nil, nil, err
+	}
+	return p.prepareSet(ctx, book, c.PartialPrefix)
 }
 
 // A planner prepares one change of one revision of the books.
@@ -76,7 +87,7 @@ func (p planner) prepareSet(ctx context.Context, book *accounts.Book, isConfirme
 	if err != nil {
 		return nil, nil, err
 	}
-	if earlier != nil && slices.Equal(earlier.Lines, book.Lines) {
+	if earlier != nil && earlier.Version() == book.Version() {
 		return nil, totals, nil
 	}
 	if _, err := p.survey(ctx, accounts.Survey{Book: book, Earlier: earlier}, size, p.ledger.NextSeq()); err != nil {

@@ -3,7 +3,7 @@ package identity
 // Level is the feature level of this binary. It determines which peer messages and directory
 // contents the binary can read. Each level includes the previous ones
 // (docs/reference/format/levels.md).
-const Level = 11
+const Level = 12
 
 // Floor is the lowest feature level at which this binary serves. It opens a directory of any lower
 // level, but replicates to no binary below the floor, and its leader raises the cluster to it.

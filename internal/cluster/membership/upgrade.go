@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -105,11 +106,14 @@ func (l Levels) Upgrade(members raft.Membership) nodeapi.Upgrade {
 		u.State = nodeapi.UpgradeRolling
 	}
 	for level := max(members.Level, identity.Floor) + 1; level <= min(u.Target, identity.Level+1); level++ {
-		name := "what a newer version adds"
-		if level == identity.Level {
-			name = "account rules and holds"
-		}
+		name := cmp.Or(featureNames[level], "what a newer version adds")
 		u.Features = append(u.Features, nodeapi.Feature{Level: level, Name: name, WaitsFor: below(level)})
 	}
 	return u
+}
+
+// featureNames describes each level above identity.Floor, for the operator who confirms it.
+var featureNames = map[uint16]string{
+	11: "account rules and holds",
+	12: "books that the node decides, and the terms of accounts",
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/cluster/bookplan"
 	"github.com/scribe-ledger/scribe/internal/payments/accounts"
+	"github.com/scribe-ledger/scribe/internal/payments/terms"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
@@ -77,6 +78,15 @@ func (bc *bookChanger) prepare(ctx context.Context, c bookplan.Change) (*proposa
 	if err := bc.requireLevel(accounts.Level, "account rules"); err != nil {
 		return nil, nil, err
 	}
+
+	// Members of the previous release cannot read the fields of a book that the node decides.
+	tooEarly := bc.requireLevel(terms.Level, "books that the node decides")
+	c.PrefersNode = c.PrefersNode && tooEarly == nil
+	needsNode := c.Book.IsDecidedByNode() || (c.Book != nil && len(c.Book.TermsBy)+len(c.Book.ForceBy) > 0)
+	if needsNode && tooEarly != nil {
+		return nil, nil, tooEarly
+	}
+
 	cmd, totals, err := bookplan.Prepare(ctx, bc.ledger, c)
 	if cmd == nil {
 		return nil, totals, err

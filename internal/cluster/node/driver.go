@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"time"
 
@@ -49,17 +48,33 @@ func (p *Pending) Outcome() (receipt ledger.Receipt, err error, done bool) {
 
 // Begin makes one attempt at a Write, and does not wait for its outcome. A zero deadline means no deadline.
 func (d Driver) Begin(cmd *ledger.Command, deadline time.Time) *Pending {
+	return d.BeginChain([]*ledger.Command{cmd}, deadline)[0]
+}
+
+// BeginChain is like Begin for the commands of a WriteAll. The node must have caught up.
+func (d Driver) BeginChain(cmds []*ledger.Command, deadline time.Time) []*Pending {
 	var a writeAttempt
-	err := d.n.submitter.propose(context.Background(), &a, []*ledger.Command{cmd}, true, func(_ context.Context, chain ...*proposal) {
-		d.n.submitter.setDeadline(chain[0], deadline)
+	err := d.n.submitter.propose(context.Background(), &a, cmds, true, func(_ context.Context, chain ...*proposal) {
+		for _, p := range chain {
+			d.n.submitter.setDeadline(p, deadline)
+		}
 	})
-	if err == nil {
-		err = cmp.Or(a.plan.Writes[0].Err, a.failure)
-	}
+
+	results := make([]ledger.Result, len(cmds))
 	if err != nil {
-		return &Pending{done: true, err: err}
+		decideAbortedResults(err, results)
+	} else {
+		decideResults(proposalFacts{writes: a.plan.Writes, proposed: len(a.proposals), failure: a.failure}, results)
 	}
-	return &Pending{write: a.proposals[0]}
+
+	pending := make([]*Pending, len(cmds))
+	for i, r := range results {
+		pending[i] = &Pending{done: r.Err != nil, err: r.Err}
+		if r.Err == nil {
+			pending[i].write, a.proposals = a.proposals[0], a.proposals[1:]
+		}
+	}
+	return pending
 }
 
 // BeginCommand queues an encoded command, such as a seal, and does not wait for its outcome. A zero

@@ -153,7 +153,7 @@ func (s *submitter) attempt(ctx context.Context, cmds []*ledger.Command, isCurre
 			// The command was not applied, or its outcome is unknown. The commands that wait for
 			// another attempt must not overtake the caller's retry of it.
 			result.Err = err
-			fillResults(out[covered:], errChainBroken)
+			fillResults(out[covered:], nodeapi.ErrChainBroken)
 		}
 		result.Receipt.Inherited = out[i].Receipt.Inherited && result.Err == nil
 		out[i] = result

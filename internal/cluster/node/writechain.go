@@ -17,9 +17,6 @@ import (
 // The result ledger.ErrStaleLookups means that a command has appended nothing and needs a new plan.
 // No other result causes another attempt. See docs/internals/retries.md.
 
-var errChainBroken = &nodeapi.Unavailable{Reason: nodeapi.NotReady,
-	Detail: "the write was not proposed because an earlier write in the chain was rejected"}
-
 // retryFacts describe a chain after an attempt.
 type retryFacts struct {
 	cmds    []*ledger.Command
@@ -87,7 +84,7 @@ func decideResults(f proposalFacts, out []ledger.Result) (covered int) {
 			out[i] = ledger.Result{Err: f.failure}
 		default:
 			// This write would have overtaken the caller's retry of the failed one.
-			out[i] = ledger.Result{Err: errChainBroken}
+			out[i] = ledger.Result{Err: nodeapi.ErrChainBroken}
 		}
 		accepted++
 	}
@@ -105,7 +102,7 @@ func decideResults(f proposalFacts, out []ledger.Result) (covered int) {
 	switch {
 	case f.failure != nil:
 		// Once the node cannot accept a command, it accepts none of the later ones.
-		fillResults(out[covered:], errChainBroken)
+		fillResults(out[covered:], nodeapi.ErrChainBroken)
 	case callerWillSplit:
 		// Proposing the later commands now would put them ahead of the split operations.
 		fillResults(out[covered:], last.Err)
@@ -128,7 +125,7 @@ func decideAbortedResults(err error, out []ledger.Result) {
 	}
 	// The first command reports the cause, whichever command ran into it.
 	out[0] = ledger.Result{Err: err}
-	fillResults(out[1:], errChainBroken)
+	fillResults(out[1:], nodeapi.ErrChainBroken)
 }
 
 func fillResults(out []ledger.Result, err error) {

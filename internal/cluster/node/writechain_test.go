@@ -16,7 +16,7 @@ import (
 var chainErrors = map[string]error{
 	"ok":       nil,
 	"stale":    ledger.ErrStaleLookups,
-	"broken":   errChainBroken,
+	"broken":   nodeapi.ErrChainBroken,
 	"retry":    writeplan.ErrRetry,
 	"rejected": &ledger.SubjectError{},
 	"rows":     command.ErrTooManyRows,

@@ -1,13 +1,18 @@
 package writeplan
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/payments/accounts"
+	"github.com/scribe-ledger/scribe/internal/payments/integer"
+	"github.com/scribe-ledger/scribe/internal/payments/terms"
 	"github.com/scribe-ledger/scribe/internal/payments/transfer"
+	"github.com/scribe-ledger/scribe/internal/security/access"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/command"
 )
 
 // Every write of a client passes this file, whatever its route or its access key. Package accounts has the
@@ -20,10 +25,13 @@ func (p *Plan) checkRules(cmd *ledger.Command) (Facts, error) {
 		return Facts{}, nil
 	}
 
-	w := accounts.Write{Ops: make([]accounts.Op, len(cmd.Ops)), IsBatch: cmd.IsBatch, FindRecord: p.findHoldRecord,
-		HasAccount: p.hasAccount}
+	w := accounts.Write{Ops: make([]accounts.Op, len(cmd.Ops)), IsBatch: cmd.IsBatch, Writer: p.describeWriter(cmd),
+		IsDecided: cmd.Decision != nil, IsReconciled: cmd.IsReconciled, FindRecord: p.findHoldRecord, FindBalance: p.findBalance}
 	for i := range cmd.Ops {
 		w.Ops[i] = toRuleOp(&cmd.Ops[i])
+	}
+	if cmd.IsReconciled {
+		p.restoreTerms(w.Ops)
 	}
 
 	demands, err := p.books.CheckWrite(w)
@@ -40,12 +48,37 @@ func (p *Plan) checkRules(cmd *ledger.Command) (Facts, error) {
 	return Facts{demands: demands}, err
 }
 
-// concernsBooks reports whether cmd has a key of a book, or the record of a hold.
+func (p *Plan) describeWriter(cmd *ledger.Command) accounts.Writer {
+	if !p.access.Protected() {
+		return accounts.Writer{IsAdmin: true}
+	}
+	key := p.access.Key(cmd.Principal)
+	return accounts.Writer{Name: cmd.Principal, IsAdmin: key != nil && key.Role == access.Admin}
+}
+
+// restoreTerms makes each reconciled add of 0 set the terms that it had in the lost region. The adds of a
+// record ignore that, and keep the current terms.
+func (p *Plan) restoreTerms(ops []accounts.Op) {
+	for i := range ops {
+		op := &ops[i]
+		if op.Add == nil || op.Add.Amount != "0" {
+			continue
+		}
+
+		lost := terms.Of(op.ContentType)
+		if !lost.IsZero() || p.books.Find(op.Key).IsDecidedByNode() {
+			op.Change = new(terms.Replace(lost))
+		}
+	}
+}
+
+// concernsBooks reports whether cmd has a key of a book, or anything that needs a book.
 func (p *Plan) concernsBooks(cmd *ledger.Command) bool {
 	hasBooks := len(p.books.Books()) > 0
 	for i := range cmd.Ops {
 		op := &cmd.Ops[i]
-		if (hasBooks && p.books.Find(string(op.Key)) != nil) || accounts.ParseHoldRecord(op.ContentType, op.Value) != nil {
+		isInBook := hasBooks && p.books.Find(string(op.Key)) != nil
+		if isInBook || op.InBook != nil || accounts.ParseHoldRecord(op.ContentType, op.Value) != nil {
 			return true
 		}
 	}
@@ -67,6 +100,9 @@ func toRuleOp(op *ledger.WriteOp) accounts.Op {
 	if op.Add.HasMax {
 		out.Add.Max = op.Add.Max.String()
 	}
+	if op.InBook != nil {
+		out.Change = op.InBook.Change
+	}
 	return out
 }
 
@@ -81,12 +117,32 @@ func (p *Plan) findHoldRecord(key string) (*transfer.Record, error) {
 	return accounts.ParseHoldRecord(e.ContentType, e.Value), nil
 }
 
-func (p *Plan) hasAccount(key string) (bool, error) {
-	_, err := p.Ledger.Get([]byte(key), ledger.Selector{})
+func (p *Plan) findBalance(key string) (*accounts.Balance, error) {
+	e, err := p.Ledger.Peek([]byte(key), ledger.Selector{})
 	if errors.As(err, new(*ledger.NotFoundError)) {
-		return false, nil
+		return nil, nil
 	}
-	return err == nil, err
+	if err != nil {
+		return nil, err
+	}
+
+	balance := command.BalanceOf(e.ContentType, e.Value)
+	return &accounts.Balance{Amount: balance.Value, Terms: balance.Terms}, nil
+}
+
+// withoutAccounts removes the adds to a book's accounts from sources. A book has no encrypted account, so
+// such a subject is that of a value which was deleted before the book, and the account starts at 0.
+func (p *Plan) withoutAccounts(cmd *ledger.Command, sources []subjectSource) []subjectSource {
+	return slices.DeleteFunc(sources, func(s subjectSource) bool {
+		op := &cmd.Ops[s.index]
+		return op.Add != nil && p.books.Find(string(op.Key)) != nil
+	})
+}
+
+// assumesAccount reports whether a change of an account would make w stale. That affects no other write, so
+// the later commands of the chain could overtake the repetition of w.
+func (w Write) assumesAccount() bool {
+	return slices.ContainsFunc(w.demands, func(d accounts.Demand) bool { return d.Kind == accounts.Unchanged })
 }
 
 // withDemands returns w with the demands among its facts, or its rejection if it would encrypt a record.
@@ -112,7 +168,7 @@ func withDemands(w Write, f Facts) Write {
 
 // outranks reports whether the rejection of w takes precedence over err, the failure of one of its
 // conditions. A redelivery must learn from its record's condition that it has an outcome. A missing account,
-// in contrast, would make the client record a decline for a transfer that can never be applied.
+// in contrast, would cause a decline of a transfer that can never be applied.
 func (w Write) outranks(err error) bool {
 	failed, isCondition := errors.AsType[*ledger.PreconditionError](err)
 	isOfAdd := isCondition && !failed.IsCheck && w.Cmd.Ops[failed.OpIndex].Add != nil
@@ -138,18 +194,34 @@ func (p *Plan) Govern() {
 			governed.Ops = slices.Clone(governed.Ops)
 		}
 		for _, d := range w.demands {
-			addDemand(&governed.Ops[d.OpIndex], d.Kind)
+			p.addDemand(&governed, d)
 		}
 		w.Cmd = &governed
 	}
 }
 
-func addDemand(op *ledger.WriteOp, kind accounts.DemandKind) {
-	if kind == accounts.ZeroBalance {
+// addDemand changes cmd, which must have its own ops. An op's demand Unchanged follows its other demands.
+func (p *Plan) addDemand(cmd *ledger.Command, d accounts.Demand) {
+	op := &cmd.Ops[d.OpIndex]
+	switch d.Kind {
+	case accounts.ZeroBalance:
 		op.OnlyZeroBalance = true
-		return
+	case accounts.WithinLimits:
+		op.InBook = &command.InBook{Limits: d.Limits, Change: d.Change}
+		op.ContentType, _ = integer.CutParameters(op.ContentType) // Applying the add appends the current terms.
+		cmd.CommitsAdds = true
+	case accounts.Unchanged:
+		op.InBook = cmp.Or(op.InBook, new(command.InBook))
+		op.InBook.UnchangedSince = p.size
+	case accounts.MarkedRestored:
+		op.Value = transfer.MarkRestored(op.Value)
+	default:
+		addCondition(op, d.Kind)
 	}
+}
 
+// addCondition adds the demand NeverWritten or Absent.
+func addCondition(op *ledger.WriteOp, kind accounts.DemandKind) {
 	demand := ledger.Condition{Kind: ledger.IfNoneMatch, Any: true}
 	if kind == accounts.NeverWritten {
 		demand = ledger.Condition{Kind: ledger.IfUnchanged, Seqs: []uint64{0}}

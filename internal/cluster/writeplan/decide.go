@@ -29,8 +29,9 @@ func (p *Plan) CanAdd(cmd *ledger.Command) bool {
 // Decide adds the next command of the chain to the plan, with the subjects that subject.go chooses
 // for its puts. It does no I/O.
 //
-// The plan ends after a rejected command with several ops. It ends before a rejected command whose
-// conditions must see the earlier commands, which it then does not add.
+// The plan ends after a rejected command with several ops, and after one that closes or deletes an
+// account. It ends before a rejected command whose conditions must see the earlier commands, which it
+// then does not add.
 func (p *Plan) Decide(cmd *ledger.Command, f Facts) {
 	w := rejectIfClosed(p.decideWrite(cmd, f), p.access)
 	w = withDemands(w, f)
@@ -44,7 +45,7 @@ func (p *Plan) Decide(cmd *ledger.Command, f Facts) {
 
 	isLast := len(p.Writes) == p.chainLength
 	callerMaySplit := isRejected && len(cmd.Ops) > 1 // no later command may overtake the parts
-	p.hasEnded = isLast || callerMaySplit
+	p.hasEnded = isLast || callerMaySplit || w.assumesAccount()
 	if p.hasEnded || p.hasNoSubjects() {
 		return
 	}

@@ -157,7 +157,7 @@ func (p *Plan) lookUpSources(ctx context.Context, cmd *ledger.Command) ([]subjec
 	if err != nil {
 		return nil, err
 	}
-	sources := findSources(cmd.Ops, stored)
+	sources := p.withoutAccounts(cmd, findSources(cmd.Ops, stored))
 
 	_, hasAdd := findAdd(cmd, sources)
 	needsKeys := p.Keys != nil && !hasAdd

@@ -50,10 +50,9 @@ type Request struct {
 	BaseVersion string `json:"version"`
 }
 
-// Complete returns the book that r declares. The fields that r omits keep their values in the earlier
+// Complete returns a copy of the book in a request. The fields that it omits keep their values in the earlier
 // version, which may be nil, so that a client which does not know a field cannot remove it.
-func (r *Request) Complete(earlier *Book) *Book {
-	b := r.Book
+func (b Book) Complete(earlier *Book) *Book {
 	if earlier == nil {
 		return &b
 	}
@@ -209,6 +208,16 @@ func (b *Book) checkAgainstEarlierLines(i int) *Violation {
 		}
 	}
 	return nil
+}
+
+// CheckBase returns a *Violation if b is an edit of the version base, and would undo a change since. The
+// current version may be nil, and base may be empty.
+func (b *Book) CheckBase(current *Book, base string) error {
+	if current == nil || base == "" || base == current.Version() || b.Version() == current.Version() {
+		return nil
+	}
+	return Violate(RuleVersion, b.Records, "the rules have changed since this document was read; "+
+		"read them again with scribe accounts show --json, and repeat your change")
 }
 
 // CheckChange returns a *Violation unless next keeps every account of b, and its unit. Otherwise a change

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/payments/integer"
+	"github.com/scribe-ledger/scribe/internal/payments/terms"
 	"github.com/scribe-ledger/scribe/internal/payments/transfer"
 )
 
@@ -28,6 +29,7 @@ type Total struct {
 	Sum      *big.Int // of their posted amounts
 	// OutOfBounds counts the accounts that are below their minimum or above their maximum.
 	OutOfBounds uint64
+	WithTerms   uint64 // the accounts that have terms of their own
 }
 
 // Prefixes returns the prefixes whose keys the survey must see.
@@ -47,6 +49,7 @@ func (s *Survey) Visit(op *Op) error {
 	balance, err := integer.ParseValue(op.Value)
 	account := s.Book.Account(op.Key)
 	isHeld := strings.HasSuffix(op.Key, transfer.HeldSuffix)
+	own := terms.Of(op.ContentType)
 	switch {
 	case s.Earlier != nil && s.Earlier.IsAccountKey(op.Key):
 		// Refusing the change would not help, because only a drop could remove the key.
@@ -54,16 +57,18 @@ func (s *Survey) Visit(op *Op) error {
 		return Violate(RuleOpeningState, op.Key, "an account must hold an integer without a subject; move or delete this value")
 	case account.Unit == "":
 		return Violate(RuleOpeningState, op.Key, "no line gives this key a unit; add a line, or move or delete the key")
+	case !own.IsZero() && !s.Book.IsDecidedByNode():
+		return Violate(RuleOpeningState, op.Key, `this account has terms, which only a book with "decided_by":%q keeps`, DecidedByNode)
 	case isHeld && balance != (integer.Int{}):
 		return Violate(RuleOpeningState, op.Key, "keys that end in %s are for holds, and must start at 0; move this balance",
 			transfer.HeldSuffix)
 	}
 
-	s.count(account, balance, isHeld)
+	s.count(account, Balance{balance, own}, isHeld)
 	return nil
 }
 
-func (s *Survey) count(account Account, balance integer.Int, isHeld bool) {
+func (s *Survey) count(account Account, balance Balance, isHeld bool) {
 	if s.totals == nil {
 		s.totals = make(map[string]*Total)
 	}
@@ -73,15 +78,16 @@ func (s *Survey) count(account Account, balance integer.Int, isHeld bool) {
 		s.totals[account.Unit] = total
 	}
 
-	total.Sum.Add(total.Sum, balance.Big())
+	total.Sum.Add(total.Sum, balance.Amount.Big())
 	if isHeld {
 		return
 	}
 	total.Accounts++
 
-	isBelow := account.Min.IsSet() && compare(balance.String(), string(account.Min)) < 0
-	isAbove := account.Max.IsSet() && compare(balance.String(), string(account.Max)) > 0
-	if isBelow || isAbove {
+	if !balance.Terms.IsZero() {
+		total.WithTerms++
+	}
+	if !balance.Terms.Or(account.Bounds()).Contain(balance.Amount) {
 		total.OutOfBounds++
 	}
 }

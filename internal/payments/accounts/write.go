@@ -2,9 +2,12 @@ package accounts
 
 import (
 	"bytes"
+	"cmp"
+	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/base/keyprefix"
 	"github.com/scribe-ledger/scribe/internal/payments/integer"
+	"github.com/scribe-ledger/scribe/internal/payments/terms"
 	"github.com/scribe-ledger/scribe/internal/payments/transfer"
 )
 
@@ -12,12 +15,23 @@ import (
 type Write struct {
 	Ops     []Op
 	IsBatch bool
+	Writer  Writer
+	// IsDecided indicates a transfer that the node has built from its request.
+	IsDecided bool
+	// IsReconciled indicates a write that repeats the entries of a lost region.
+	IsReconciled bool
 	// FindRecord returns the live record under a key, or nil if there is none. It is called for each closing
 	// whose reservation is not among Ops. A reservation never changes, so any state that has it will do.
 	FindRecord func(key string) (*transfer.Record, error)
-	// HasAccount reports whether a key is live. It is called only for a key that a new account cannot have. It
-	// is nil in the check of stored entries, which may be older than that rule.
-	HasAccount func(key string) (bool, error)
+	// FindBalance returns the live version of an account, or nil. It is nil in the check of stored entries,
+	// which then skips the rules that need it.
+	FindBalance func(key string) (*Balance, error)
+}
+
+// A Balance is the live version of an account.
+type Balance struct {
+	Amount integer.Int
+	Terms  terms.Terms
 }
 
 // An Op is a put, a delete or an add.
@@ -28,15 +42,18 @@ type Op struct {
 	ContentType string
 	Value       []byte
 	HasSubject  bool
+	Change      *terms.Change // nil unless the op is a lone add that changes its account's terms
 }
 
 // A Demand is a condition under which an op keeps the rules. Only applying the write can decide it.
 type Demand struct {
 	OpIndex int
 	Kind    DemandKind
+	Limits  terms.Limits  // with WithinLimits
+	Change  *terms.Change // likewise; may be nil
 }
 
-// A DemandKind is the state that a Demand requires of its op's key.
+// A DemandKind is what a Demand requires of its op.
 type DemandKind uint8
 
 const (
@@ -46,6 +63,12 @@ const (
 	Absent
 	// ZeroBalance is for the delete of an account.
 	ZeroBalance
+	// WithinLimits is for every add in a book that the node decides.
+	WithinLimits
+	// Unchanged is for an account that Write.FindBalance has read. The write needs a new check if that changes.
+	Unchanged
+	// MarkedRestored is for a reconciled decline, whose reason need not hold at its new seq.
+	MarkedRestored
 )
 
 // Violation returns the violation of a write whose op on key has failed the demand.
@@ -60,7 +83,7 @@ func (d Demand) Violation(key string) *Violation {
 }
 
 // CheckWrite returns the conditions that the node must add to w. It returns a *Violation if w breaks a
-// rule whatever the state of its keys, and otherwise only an error of w.FindRecord or w.HasAccount.
+// rule whatever the state of its keys, and otherwise only an error of w.FindRecord or w.FindBalance.
 func (t *Table) CheckWrite(w Write) ([]Demand, error) {
 	c := writeCheck{Write: w}
 	for c.next < len(w.Ops) {
@@ -100,6 +123,12 @@ func (c *writeCheck) findOp(key string, first int) int {
 // checkOp checks op i, which no record has consumed. b is its book, or nil.
 func (c *writeCheck) checkOp(b *Book, i int) (*Violation, error) {
 	op := &c.Ops[i]
+	if op.Change != nil {
+		if v := b.CheckTermsChange(op.Key, c.Writer); v != nil {
+			return v, nil
+		}
+	}
+
 	switch {
 	case b == nil && c.IsBatch && ParseHoldRecord(op.ContentType, op.Value) != nil:
 		// Nothing would keep other writes from the held money. Imports, which are not batches, can copy such records.
@@ -109,15 +138,80 @@ func (c *writeCheck) checkOp(b *Book, i int) (*Violation, error) {
 	case b.IsRecordKey(op.Key):
 		return c.checkTransfer(b, i)
 	case op.IsDelete:
-		c.demands = append(c.demands, Demand{i, ZeroBalance})
-		return nil, nil
+		return c.checkDelete(b, i)
 	case op.Add != nil && op.Add.Amount == "0":
-		if v := b.checkAdd(op.Add); v != nil {
-			return v, nil
-		}
-		return c.checkNewAccounts(*op.Add)
+		return c.checkLoneAdd(b, i)
 	}
 	return Violate(RuleTransfersOnly, op.Key, "this account changes only through a transfer whose record is under %q", b.Records), nil
+}
+
+func (c *writeCheck) demand(i int, kind DemandKind) {
+	c.demands = append(c.demands, Demand{OpIndex: i, Kind: kind})
+}
+
+// checkDelete checks op i, which deletes an account.
+func (c *writeCheck) checkDelete(b *Book, i int) (*Violation, error) {
+	c.demand(i, ZeroBalance)
+	key := c.Ops[i].Key
+
+	// No hold can change the held amount without its account, so that amount needs no further check.
+	if !b.IsDecidedByNode() || c.FindBalance == nil || strings.HasSuffix(key, transfer.HeldSuffix) {
+		return nil, nil
+	}
+
+	account, held, err := c.readAccount(i)
+	switch {
+	case err != nil:
+		return nil, err
+	case !account.Terms.IsZero():
+		// A new account under this key would be open, and have the book's bounds.
+		return Violate(RuleTerms, key, "an account with terms cannot be deleted; close it instead"), nil
+	case held != (integer.Int{}):
+		return Violate(RuleTerms, key, "the account cannot be deleted while %v is held; capture or void its holds first", held), nil
+	}
+	return nil, nil
+}
+
+// checkLoneAdd checks op i, which adds 0 to an account without a record, and may change its terms.
+func (c *writeCheck) checkLoneAdd(b *Book, i int) (*Violation, error) {
+	op := &c.Ops[i]
+	if v := b.checkAdd(op.Add); v != nil {
+		return v, nil
+	}
+	if b.IsDecidedByNode() {
+		c.demands = append(c.demands, Demand{OpIndex: i, Kind: WithinLimits, Change: op.Change})
+	}
+	if op.Change == nil || !op.Change.Closes() {
+		return c.checkNewAccounts(*op.Add)
+	}
+
+	account, held, err := c.readAccount(i)
+	switch {
+	case err != nil:
+		return nil, err
+	case held != (integer.Int{}):
+		return Violate(RuleTerms, op.Key, "the account cannot be closed while %v is held; capture or void its holds first", held), nil
+	case account.Amount != (integer.Int{}):
+		return Violate(RuleTerms, op.Key, "the account cannot be closed with a balance of %v; bring it to 0 first", account.Amount), nil
+	}
+	return nil, nil
+}
+
+// readAccount returns the account of op i and its held amount, and demands that they stay as they are.
+func (c *writeCheck) readAccount(i int) (account Balance, held integer.Int, _ error) {
+	c.demand(i, Unchanged)
+
+	var found [2]Balance
+	for n, key := range [...]string{c.Ops[i].Key, c.Ops[i].Key + transfer.HeldSuffix} {
+		balance, err := c.FindBalance(key)
+		if err != nil {
+			return account, held, err
+		}
+		if balance != nil {
+			found[n] = *balance
+		}
+	}
+	return found[0], found[1].Amount, nil
 }
 
 // ParseHoldRecord returns the record of a step of a hold, or nil for any other value. It parses hardly any
@@ -176,25 +270,52 @@ func (c *writeCheck) checkTransfer(b *Book, i int) (*Violation, error) {
 		}
 		kind = Absent
 	}
-	c.demands = append(c.demands, Demand{i, kind})
+	c.demand(i, kind)
 
-	if v := b.CheckRecord(key, r, reservation); v != nil {
+	if v := cmp.Or(c.checkWriter(b, i, r), b.CheckRecord(key, r, reservation)); v != nil {
 		return v, nil
 	}
 	if v := c.consumeData(key, r, kind); v != nil {
 		return v, nil
 	}
-	if v := c.consumeAdds(key, r); v != nil {
+	if v := c.consumeAdds(b, key, r); v != nil {
 		return v, nil
 	}
 	return c.checkNewAccounts(chosenAdds(r)...)
+}
+
+// checkWriter checks that the record in op i comes from a source that b accepts.
+func (c *writeCheck) checkWriter(b *Book, i int, r *transfer.Record) *Violation {
+	if !b.IsDecidedByNode() {
+		return CheckNoForce(r.Adds)
+	}
+	if !c.IsDecided && !c.IsReconciled {
+		// Such a record could decline a payment for a false reason.
+		return Violate(RuleDecidedBy, c.Ops[i].Key, "the node decides the transfers of this book, and accepts no record in a batch; "+
+			"upgrade your client, or use POST /v1/transfers")
+	}
+
+	if c.IsReconciled && r.Outcome == transfer.Declined && !r.IsEarlyVoid() && !r.IsRestored {
+		c.demand(i, MarkedRestored)
+	}
+	return b.CheckForce(r, c.Writer)
+}
+
+// CheckNoForce returns a violation if an add is forced, for a transfer outside the books that the node decides.
+func CheckNoForce(adds []transfer.Add) *Violation {
+	for _, add := range adds {
+		if add.Force {
+			return Violate(RuleDecidedBy, add.Key, "%s", needsConversion("forced debits"))
+		}
+	}
+	return nil
 }
 
 // checkNewAccounts rejects an add that would create an account with an invisible last character. Such an
 // account looks like another one, but escapes the lines with that account's suffix. An existing account
 // keeps working, so that its money can be moved.
 func (c *writeCheck) checkNewAccounts(adds ...transfer.Add) (*Violation, error) {
-	if c.HasAccount == nil {
+	if c.FindBalance == nil {
 		return nil, nil
 	}
 
@@ -203,11 +324,11 @@ func (c *writeCheck) checkNewAccounts(adds ...transfer.Add) (*Violation, error) 
 			continue
 		}
 
-		exists, err := c.HasAccount(add.Key)
+		account, err := c.FindBalance(add.Key)
 		if err != nil {
 			return nil, err
 		}
-		if !exists {
+		if account == nil {
 			return Violate(RuleAccountName, add.Key, "a new account cannot end in a blank or a control character; remove it"), nil
 		}
 	}
@@ -245,21 +366,26 @@ func (c *writeCheck) consumeData(key string, r *transfer.Record, kind DemandKind
 	if c.next == len(c.Ops) || c.Ops[c.next].Key != dataKey || !c.Ops[c.next].HasSubject {
 		return Violate(RuleRecordAdds, key, "the record must be followed by its data under %q, with a subject", dataKey)
 	}
-	c.demands = append(c.demands, Demand{c.next, kind})
+	c.demand(c.next, kind)
 	c.next++
 	return nil
 }
 
-func (c *writeCheck) consumeAdds(key string, r *transfer.Record) *Violation {
+func (c *writeCheck) consumeAdds(b *Book, key string, r *transfer.Record) *Violation {
 	if r.Outcome != transfer.Applied {
 		return nil
 	}
 
 	for n, want := range r.Adds {
+		want.Force = false // Only the record states it.
 		isPresent := c.next < len(c.Ops) && c.Ops[c.next].Add != nil && *c.Ops[c.next].Add == want
 		if !isPresent {
 			return Violate(RuleRecordAdds, key, "the record must be followed in its batch by exactly its adds, with their bounds, "+
 				"but its add %d, to %q, is missing or differs", n+1, want.Key)
+		}
+
+		if b.IsDecidedByNode() {
+			c.demands = append(c.demands, Demand{OpIndex: c.next, Kind: WithinLimits, Limits: b.LimitsOf(r, n)})
 		}
 		c.next++
 	}

@@ -118,7 +118,7 @@ var layers = []map[string]string{
 		"internal/security/subject":   "access erasure merkle objstore plaintext quota stepwise timeline vfs watchdog wire",
 		"internal/security/retention": "access erasure",
 		"internal/server/config":      "bootstrap objstore plaintext sign watchdog",
-		"ledger/command":              "access checklist erasure index integer manifest merkle sign tlog wire",
+		"ledger/command":              "access checklist erasure index integer manifest merkle sign terms tlog transfer wire",
 		"tier/archive":                "keyindex manifest merkle objstore sign tlog vfs wire",
 		"tier/objstore/s3store":       "backoff dial objstore",
 		"witness":                     "cosig dial merkle metricset sign",
@@ -130,7 +130,7 @@ var layers = []map[string]string{
 		"internal/storage/keybackup":   "archive erasure manifest objstore subject vfs",
 		"internal/storage/objopen":     "config folder objstore reload s3store vfs",
 		"ledger": `access accounts checklist command condition erasure hashindex index integer keyfilter keyindex manifest memtable merkle
-			metricset quota segfile sign sstable stateproof system tally thintail threshold timeline tlog vfs`,
+			metricset quota segfile sign sstable stateproof system tally terms thintail threshold timeline tlog transfer vfs`,
 		"internal/server/tracing": "certs config dial timeline",
 		"ledger/nodeapi":          "client condition identity merkle objstore",
 	},
@@ -142,7 +142,7 @@ var layers = []map[string]string{
 		"internal/cluster/failover":   "access condition dial humanize identity ledger merkle metricset nodeapi objstore raft vfs",
 		"internal/cluster/membership": "humanize identity nodeapi raft wire",
 		"internal/cluster/bookplan":   "access accounts erasure ledger stateproof tlog",
-		"internal/cluster/writeplan":  "access accounts command erasure index ledger merkle nodeapi subject tlog transfer wire",
+		"internal/cluster/writeplan":  "access accounts command erasure index integer ledger merkle nodeapi subject terms tlog transfer wire",
 		"internal/security/signer": `clock command condition cosig identity ledger merkle metricset nodeapi
 			plaintext raft sign subject timeline tlog vfs wire`,
 		"internal/server/feed": "access index ledger",
@@ -151,21 +151,22 @@ var layers = []map[string]string{
 			objstore ownership quota raft segfile sstable threshold tlog vfs wire`,
 	},
 	{
-		"internal/admin/history":    "access client command erasure sign system",
-		"internal/cluster/keystore": "checklist condition erasure keybackup ledger membership nodeapi objstore ownership raft stepwise subject vfs",
-		"internal/cluster/regions":  "humanize membership nodeapi raft transport wire",
+		"internal/admin/history":        "access client command erasure sign system",
+		"internal/cluster/keystore":     "checklist condition erasure keybackup ledger membership nodeapi objstore ownership raft stepwise subject vfs",
+		"internal/cluster/transferplan": "accounts command erasure integer ledger nodeapi subject tlog transfer writeplan",
+		"internal/cluster/regions":      "humanize membership nodeapi raft transport wire",
 	},
 	{
 		"internal/cluster/node": `access accounts archive bookplan bootstrap catchup checklist clock command condition datadir diskspace
 			erasure failover identity index keybackup keystore ledger manifest membership merkle metricset nodeapi objstore ownership raft regions retention sign
-			signer stateproof stepwise subject threshold tier timeline tlog vfs wal wire writeplan`,
+			signer stateproof stepwise subject terms threshold tier timeline tlog transfer transferplan vfs wal wire writeplan`,
 		"internal/cluster/recovery": `bootstrap command humanize identity ledger manifest merkle nodeapi
 			ownership raft segfile tlog vfs wal`,
 		"internal/server/privacy": "access erasure feed humanize index ledger retention subject threshold tlog",
 	},
 	{
 		"httpapi": `access accounts admission bookplan checklist clock command condition cosig diag erasure evidence failover feed httpserver jsonenc jsonfilter keyprefix listwire logflow
-			identity index integer ledger manifest merkle metricset nodeapi objstore percent position privacy prove quota readlog request retention runbook sign stateproof subject system threshold timeline tlog trust vfs`,
+			identity index integer ledger manifest merkle metricset nodeapi objstore percent position privacy prove quota readlog request retention runbook sign stateproof subject system terms threshold timeline tlog transfer transferplan trust vfs`,
 		"internal/admin/audit": `access accounts archive command erasure identity index integer journal manifest merkle objstore
 			plaintext segfile sign sstable stateproof system tlog transfer trust userfile vfs wire`,
 		"internal/admin/auditfeed":  "client merkle sstable tlog",
