@@ -51,7 +51,7 @@ func TestOrigins(t *testing.T) {
 					t.Errorf("%v from %s: exposed headers %v", c.allowed, c.from, exposed)
 				}
 			case c.origin != "" && c.from != "X-None: ":
-				p.wantStatus(t, 204).wantHeaders(t, "Access-Control-Allow-Methods", "GET, HEAD, PUT, POST, DELETE",
+				p.wantStatus(t, 204).wantHeaders(t, "Access-Control-Allow-Methods", "GET, HEAD, PUT, POST, PATCH, DELETE",
 					"Access-Control-Allow-Headers", "if-match,authorization", "Vary", "Origin, Access-Control-Request-Headers")
 			default:
 				p.wantHeaders(t, "Access-Control-Allow-Methods", "")

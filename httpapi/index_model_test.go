@@ -4,10 +4,13 @@ import (
 	"context"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/bookplan"
+	"github.com/scribe-ledger/scribe/internal/cluster/transferplan"
 	"github.com/scribe-ledger/scribe/internal/payments/accounts"
+	"github.com/scribe-ledger/scribe/internal/payments/transfer"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 )
 
 // The model has no indexes and no subjects. Their tests use real nodes.
@@ -16,6 +19,14 @@ func (m *model) Books() *accounts.Table { return nil }
 
 func (m *model) ChangeBook(context.Context, bookplan.Change) ([]accounts.Total, error) {
 	return nil, bookplan.ErrNotFound
+}
+
+func (m *model) PlanTransfers(caller transferplan.Caller, list *transfer.List) *transferplan.Plan {
+	return transferplan.New(transferplan.Env{}, caller, list)
+}
+
+func (m *model) DecideTransfers(func() context.Context, *transferplan.Plan) error {
+	return &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "the model decides no transfers"}
 }
 
 func (m *model) Indexes() *index.Table { return nil }
