@@ -82,6 +82,13 @@ func TestNoRouteOrRoleBreaksTheRules(t *testing.T) {
 			c.want(409, batchOf(putOp("t/note", "x", ""), mint)).breaks("transfers_only", annEUR).has(`"op_index":1`)
 			c.want(409, batchOf(paymentOps("t/pay/top-up", move(bankEUR, annEUR, 100))...)).breaks("record_once", "t/pay/top-up")
 		},
+		"POST /v1/transfers": func(c *caller) {
+			c.want(409, post(payment("t/pay/mint", "t/elsewhere", annEUR, 5))).breaks("unit", "t/elsewhere")
+			c.want(409, post(payment("t/other", bankEUR, annEUR, 5))).breaks("transfers_only", bankEUR)
+		},
+		"PATCH /v1/terms/*key": func(c *caller) {
+			c.want(409, "PATCH /v1/terms/"+annEUR+` {"min":"none"}`).breaks("decided_by", annEUR)
+		},
 		"POST /v1/stream": func(c *caller) {
 			ops := []string{putOp("t/w/bob/eur", "5", ""), deleteOp(annEUR, ""), deleteOp("t/pay/top-up", "")}
 			if got := c.stream("", ops); got != "rule_violated rule_violated rule_violated" {

@@ -207,6 +207,52 @@ paths:
           content:
             application/json: {schema: {$ref: '#/components/schemas/BatchReceipt'}}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/transfers:
+    post:
+      operationId: transfer
+      summary: Decide a transfer, a step of a hold, or a list of them
+      description: Repeating a request is always safe. See docs/reference/format/transfer.md.
+      parameters:
+        - $ref: '#/components/parameters/If-Position'
+        - $ref: '#/components/parameters/write_since'
+        - $ref: '#/components/parameters/prove'
+        - $ref: '#/components/parameters/write_view'
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/Transfer'}}
+      responses:
+        '200':
+          description: The transfer has an outcome, which can be a decline or a conflict. A list has one result for each transfer.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/TransferResult'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/terms/{key}:
+    patch:
+      operationId: changeTerms
+      summary: Limit, freeze, unfreeze or close an account
+      parameters:
+        - $ref: '#/components/parameters/key'
+        - $ref: '#/components/parameters/If-Position'
+        - $ref: '#/components/parameters/write_since'
+        - $ref: '#/components/parameters/prove'
+        - $ref: '#/components/parameters/write_view'
+        - $ref: '#/components/parameters/Idempotency-Key'
+        - $ref: '#/components/parameters/X-Scribe-Idempotency-Retention'
+        - $ref: '#/components/parameters/X-Scribe-Resend-Age'
+        - $ref: '#/components/parameters/X-Scribe-Rejections'
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: '#/components/schemas/TermsChange'}}
+      responses:
+        '200':
+          description: The account after the change.
+          headers:
+            X-Scribe-Replayed: {$ref: '#/components/headers/X-Scribe-Replayed'}
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Account'}}
+        default: {$ref: '#/components/responses/Problem'}
   /v1/stream:
     post:
       operationId: stream
@@ -391,6 +437,9 @@ paths:
     put:
       operationId: setAccountRules
       summary: Declare a book, or change its bounds or add accounts to it
+      parameters:
+        - {name: new_book, in: query, schema: {type: string, enum: [node]},
+           description: Adds `decided_by` if the book does not exist yet and the cluster has feature level 12.}
       requestBody:
         required: true
         content:
@@ -405,6 +454,7 @@ paths:
                 required: [records, totals]
                 properties:
                   records: {type: string}
+                  decided_by: {type: string}
                   totals: {type: array, items: {$ref: '#/components/schemas/UnitTotal'}}
         default: {$ref: '#/components/responses/Problem'}
     delete:
@@ -2548,6 +2598,7 @@ components:
         no_signer, history_changed, outcome_unknown, disk_full, idempotency_key_not_found, erased, key_store_unavailable, read_log_unavailable,
         subject_key_missing, subject_key_lost, erasure_not_configured, legal_hold, subject_not_found, subject_required, value_erased,
         bound_violated, integer_overflow, not_an_integer, add_to_subject, attempt_cancelled, rule_violated, book_not_found,
+        account_frozen, account_closed, hold_not_found, hold_exceeded, hold_not_due, earlier_undecided,
         subject_ambiguous, subject_erased, tenant_exists, confirmation_required, unsafe_prefix, expiry_blocked]
     AccountRules:
       type: object
@@ -2556,6 +2607,11 @@ components:
       properties:
         records: {type: string, description: The prefix of the transfers' records.}
         accounts: {type: array, minItems: 1, maxItems: 512, items: {$ref: '#/components/schemas/AccountLine'}}
+        decided_by: {type: string, description: '`node` if the node applies the bounds, and accounts have terms. Only a drop undoes it.'}
+        terms_by: {type: array, nullable: true, maxItems: 64, items: {type: string},
+          description: 'The access keys that may change terms, besides admins. A document without the field keeps the list.'}
+        force_by: {type: array, nullable: true, maxItems: 64, items: {type: string}, description: 'Likewise, those that may force a debit.'}
+        version: {type: string, description: 'A request with it fails if the book has another version, unless the rules are already equal.'}
         set_by: {type: string, description: The access key that has declared this version. The node sets it.}
         partial_prefix: {type: boolean, writeOnly: true, description: 'Confirms a prefix that would get 400 `unsafe_prefix`, such as one without a final separator.'}
     AccountLine:
@@ -2575,6 +2631,93 @@ components:
         accounts: {type: integer, format: int64, minimum: 0}
         sum: {type: string, description: 'A decimal integer, which includes the held amounts.'}
         out_of_bounds: {type: integer, format: int64, minimum: 0, description: The accounts that are below their minimum or above their maximum.}
+        with_terms: {type: integer, format: int64, minimum: 0, description: The accounts that have terms of their own.}
+    Transfer:
+      type: object
+      description: A transfer or a step of a hold, which has a key. A list has only the last three fields instead.
+      properties:
+        key: {type: string, description: 'The key of the record, or of the reservation of a hold.'}
+        key_b64: {type: string, format: byte}
+        adds: {type: array, items: {$ref: '#/components/schemas/TransferAdd'},
+          description: "At least two that sum to 0, a reservation's debit, or a capture's payments."}
+        hold: {$ref: '#/components/schemas/HoldStep'}
+        data: {nullable: true, description: Any JSON value. It must be the same in every delivery.}
+        subject: {type: string, description: 'Encrypts the data, so that it can be erased.'}
+        salt: {type: string, pattern: '^[0-9a-f]{32}$', description: 'Random, and the same in each attempt of one call.'}
+        transfers: {type: array, maxItems: 256, items: {$ref: '#/components/schemas/Transfer'}, description: Decided in this order.}
+        undecided: {type: array, items: {type: string}, description: Those of the earlier responses for the same list.}
+        skip_rejected: {type: boolean, description: A rejected transfer does not keep later ones from being declined.}
+    TransferAdd:
+      type: object
+      required: [key, amount]
+      properties:
+        key: {type: string}
+        amount: {type: string, description: 'A decimal integer, which is negative for a debit. A JSON number works too.'}
+        min: {type: string, description: Tightens the account's minimum.}
+        max: {type: string, description: Tightens the account's maximum.}
+        if_exists: {type: boolean, description: Declines the transfer if the account does not exist.}
+        force: {type: boolean, description: Lets a debit ignore the account's minimum and a freeze.}
+    HoldStep:
+      type: object
+      required: [action]
+      properties:
+        action: {type: string, enum: [reserve, capture, void, expire]}
+        timeout: {type: integer, format: int64, minimum: 1, description: 'For reserve, the seconds until the deadline.'}
+        unix_time: {type: integer, format: int64, minimum: 1, description: "For expire, the caller's clock, which must have reached the deadline too."}
+    TransferResult:
+      type: object
+      description: The outcome of a transfer, its problem in a list, or the results of a list.
+      properties:
+        outcome: {type: string, enum: [applied, applied_before, declined, conflict]}
+        key: {type: string, description: That of the entry that gives the outcome.}
+        key_b64: {type: string, format: byte}
+        seq: {type: integer, format: int64, minimum: 0}
+        time: {$ref: '#/components/schemas/Time'}
+        principal: {type: string}
+        reason: {$ref: '#/components/schemas/DeclineReason'}
+        balances: {type: array, items: {type: string}, description: 'With applied, the balance after each add of the record.'}
+        record: {type: string, description: 'With prove, the value of the record if this call has written it.'}
+        problem: {$ref: '#/components/schemas/Problem'}
+        results: {type: array, items: {$ref: '#/components/schemas/TransferResult'}}
+        undecided: {type: array, items: {type: string}, description: The keys and accounts of the transfers without an outcome.}
+        answer: {type: string, format: byte}
+        state: {type: string, format: byte}
+    DeclineReason:
+      type: object
+      required: [code]
+      properties:
+        code: {type: string, enum: [bound_violated, account_frozen, account_closed, key_not_found, integer_overflow, voided]}
+        key: {type: string}
+        balance: {type: string, description: The balance before the add.}
+        bound: {type: string}
+        source: {type: string, enum: [request, terms, rules], description: That of the bound.}
+    TermsChange:
+      type: object
+      description: An omitted field keeps its term.
+      properties:
+        min: {type: string, description: "A decimal integer, `none` to lift the book's bound, or `rules` to return to it."}
+        max: {type: string, description: Like `min`.}
+        state: {type: string, enum: [open, frozen, closed]}
+        reopen: {type: boolean, description: Lets the state of a closed account change.}
+    Account:
+      type: object
+      required: [seq, time, balance, terms]
+      properties:
+        key: {type: string}
+        key_b64: {type: string, format: byte}
+        seq: {type: integer, format: int64, minimum: 0}
+        time: {$ref: '#/components/schemas/Time'}
+        principal: {type: string}
+        balance: {type: string}
+        terms:
+          type: object
+          required: [state]
+          properties:
+            min: {type: string, description: 'A decimal integer, or `none`.'}
+            max: {type: string}
+            state: {type: string, enum: [open, frozen, closed]}
+        answer: {type: string, format: byte}
+        state: {type: string, format: byte}
     BinaryList:
       type: string
       format: binary

@@ -35,9 +35,11 @@ func newOlderCluster(t *testing.T, size int) *nodetest.Cluster {
 }
 
 // markAsOlder gives the directory of a stopped node the format of level 0.
-func markAsOlder(c *nodetest.Cluster, m *nodetest.Machine) {
+func markAsOlder(c *nodetest.Cluster, m *nodetest.Machine) { markAsLevel(c, m, 0) }
+
+func markAsLevel(c *nodetest.Cluster, m *nodetest.Machine, level uint16) {
 	id := readIdentity(c, m)
-	id.Format = identity.FormatOf(0)
+	id.Format = identity.FormatOf(level)
 	testkit.NoError(c.T, id.Write(m.FS, m.Options.Dir))
 }
 

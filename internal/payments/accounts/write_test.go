@@ -158,7 +158,8 @@ func TestWriteIsConditionalOnItsKeys(t *testing.T) {
 	ops := slices.Concat(batch("transfers/1", private), []Op{{Key: ann, IsDelete: true}}, batch("transfers/open+close", void))
 
 	got, err := checkBatch(t, ops)
-	if want := []Demand{{0, NeverWritten}, {1, NeverWritten}, {4, ZeroBalance}, {5, Absent}}; err != nil || !slices.Equal(got, want) {
+	want := []Demand{{OpIndex: 0, Kind: NeverWritten}, {OpIndex: 1, Kind: NeverWritten}, {OpIndex: 4, Kind: ZeroBalance}, {OpIndex: 5, Kind: Absent}}
+	if err != nil || !slices.Equal(got, want) {
 		t.Errorf("got %v, %v; want %v", got, err, want)
 	}
 }

@@ -63,19 +63,19 @@ func ParseList(body []byte) (*List, error) {
 	var single Request
 	err := p.readFields("the body", func(name string) error {
 		if slices.Contains([]string{"transfers", "undecided", "skip_rejected"}, name) {
-			p.hasListField = true
 			return p.readListField(name)
 		}
-		p.list.IsSingle = true
 		return p.readRequestField(&single, name)
 	})
 
+	// Generated clients send the unused arrays of either form, so an empty one indicates nothing.
+	p.list.IsSingle = single.Key != "" || len(single.Adds) > 0 || single.Hold != nil || single.Data != nil || single.Subject != ""
 	switch {
 	case err != nil:
 		return nil, err
 	case len(bytes.TrimLeft(p.rest, whiteSpace)) > 0:
 		return nil, errors.New(`the body has text after its object; send several transfers as {"transfers":[…]}`)
-	case p.list.IsSingle && p.hasListField:
+	case p.list.IsSingle && len(p.list.Requests) > 0:
 		return nil, errors.New("the body has fields of both a transfer and a list")
 	case p.list.IsSingle:
 		return &p.list, p.addRequest(single)
@@ -89,10 +89,9 @@ func ParseList(body []byte) (*List, error) {
 // mistyped bound would otherwise be ignored.
 type listParser struct {
 	objectScanner
-	list         List
-	hasListField bool
-	adds         int // of all requests so far
-	listedBytes  int // likewise
+	list        List
+	adds        int // of all requests so far
+	listedBytes int // likewise
 }
 
 var errSyntax = errors.New("the body is not valid JSON")
