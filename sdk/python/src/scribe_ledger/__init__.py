@@ -86,10 +86,11 @@ from ._results import (
 from ._statement import StatementLine
 from ._streams import ValueStream
 from ._tenants import Retention, Tenant, TenantClosure
+from ._terms import Terms, TermsResult, parse_account_terms
 from ._time_limit import deadline
 from ._transaction import AsyncTransaction
 from ._transfer_parser import HoldStep, RecordedAdd, TransferRecord, parse_transfer_record
-from ._transfer_records import Transfer
+from ._transfer_records import Capture, Reserve, Transfer, Void
 from ._writer import AsyncWriter
 
 __all__ = [
@@ -100,6 +101,7 @@ __all__ = [
     "AsyncWriter",
     "Audited",
     "Batch",
+    "Capture",
     "Check",
     "Checkpoint",
     "Client",
@@ -147,6 +149,7 @@ __all__ = [
     "Receipt",
     "RecordedAdd",
     "Remains",
+    "Reserve",
     "Retention",
     "RollbackError",
     "RuleViolatedError",
@@ -159,6 +162,8 @@ __all__ = [
     "Tenant",
     "TenantClosure",
     "TenantExpiry",
+    "Terms",
+    "TermsResult",
     "Transaction",
     "TransactionResult",
     "Transfer",
@@ -172,6 +177,7 @@ __all__ = [
     "UnwitnessedError",
     "ValueStream",
     "VerificationError",
+    "Void",
     "Writer",
     "check_checkpoint",
     "check_consistency",
@@ -186,6 +192,7 @@ __all__ = [
     "evidence_html",
     "evidence_key",
     "fingerprint",
+    "parse_account_terms",
     "parse_transfer_record",
 ]
 

@@ -53,7 +53,7 @@ async def check_opening(
 ) -> None:
     """Check that the versions before a batch have the balances that its receipt implies."""
     for key, balance in opening.items():
-        require(await _read_balance(reads, states[key], balance) == balance, _WRONG_SUM)
+        require(await read_balance(reads, states[key], balance) == balance, _WRONG_SUM)
 
 
 async def is_add_rejected(
@@ -72,7 +72,7 @@ async def is_add_rejected(
         return rejection.balance is None and await _has_subject(keys, writes, state)
     base, amount = _sum_adds(writes)
     likely = (rejection.balance or 0) - amount
-    start = balance_after(base) if base else await _read_balance(reads, state, likely)
+    start = balance_after(base) if base else await read_balance(reads, state, likely)
     before = None if start is None else start + amount
     reported = before if before is not None and before in INT128 else None
     return (rejection.code, rejection.balance) == (find_violation(add, before), reported)
@@ -97,7 +97,7 @@ async def _has_subject(keys: KeyProver, writes: list[Operation], state: Record |
     return bool(state and state.envelope)
 
 
-async def _read_balance(reads: Reads, state: Record | None, likely: int) -> int | None:
+async def read_balance(reads: Reads, state: Record | None, likely: int) -> int | None:
     """Return the integer in a version, or None. The likely one needs no request."""
     if not state or state.op != PUT:
         return 0

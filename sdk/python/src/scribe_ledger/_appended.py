@@ -7,7 +7,7 @@ from itertools import batched
 from typing import NamedTuple
 
 from ._answers import Answers
-from ._balances import Sum
+from ._balances import Sum, is_uncommitted
 from ._consistency import LINEARIZABLE
 from ._encoding import to_micros
 from ._errors import ErasedError, VerificationError, require
@@ -67,8 +67,12 @@ class Appended(NamedTuple):
         if is_encrypted:
             # The server chooses the envelope and the ciphertext, so the caller checks the value.
             return bool(record.envelope)
-        is_committed = isinstance(op, Sum) and op.is_committed_by(record.content_type)
-        has_type = is_committed or record.content_type == op.content_type.encode()
+        if isinstance(op, Sum):
+            has_type = op.is_committed_by(record.content_type) or is_uncommitted(
+                record.content_type
+            )
+        else:
+            has_type = record.content_type == op.content_type.encode()
         return has_type and record.digest == self.digest
 
 

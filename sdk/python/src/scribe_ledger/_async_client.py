@@ -8,6 +8,7 @@ from itertools import islice
 from typing import Any
 
 from ._access import excusing_replacement
+from ._accounts import Change, Limit, change_terms, to_limits
 from ._answer_log import AnswerLog
 from ._audits import add_confirmation, check_audited
 from ._complete import Omissions, require_complete
@@ -32,7 +33,6 @@ from ._erasure_receipt import require_erasure
 from ._evidence_request import Form, request_evidence, request_index_evidence
 from ._expiry import Expiry, expire, resume_expiry
 from ._given_keys import GivenKeys, Verify
-from ._holds import Holds
 from ._indexes import (
     Equal,
     IndexValue,
@@ -79,15 +79,15 @@ from ._streams import Source, Spool, ValueStream
 from ._subject_records import OnSkip, read_plaintext_keys, read_records
 from ._subjects import Subjects, to_target
 from ._tenants import KeyRole, Tenant, TenantClosure, Tenants
+from ._terms import TermsResult
 from ._transaction import AsyncTransaction, transact
 from ._transfer_outcomes import Outcomes
-from ._transfer_records import Transfer, TransferRequest
+from ._transfer_records import Capture, Reserve, Transfer, TransferRequest, Void
 from ._transfers import MAX_TRANSFERS, Transfers
 from ._transport import Transport
 from ._trust import Trust
 from ._verification import Verification
 from ._watch import ErasureCallbacks, OnErasure, flatten
-from ._write_lists import WriteLists
 from ._writer import AsyncWriter, OnResult, flush_writers
 from ._writes import Writes
 
@@ -193,9 +193,10 @@ class AsyncClient:
             commit_adds=commit_adds,
             prove_writes=prove_writes,
         )
-        self._lists = WriteLists(self._writes, verified.rejections if verified else None)
-        self._outcomes = Outcomes(transport, self._reads, verified.amounts if verified else None)
-        self._holds = Holds(self._outcomes, self._lists)
+        outcomes = Outcomes(transport, self._reads, verified.amounts if verified else None)
+        self._transfers = Transfers(
+            self._writes, verified.transfers if verified else None, outcomes
+        )
 
     async def __aenter__(self) -> AsyncClient:
         return self
@@ -341,6 +342,8 @@ class AsyncClient:
             raise ValueError("a batch needs at least one operation")
         if not all(isinstance(op, Operation) for op in ops):
             raise TypeError("the operations of a batch must be Add, Put, Delete or Check")
+        if any(isinstance(op, Add) and op.force for op in ops):
+            raise ValueError("only the add of a transfer can have force")
         if prove and not self._trust:
             raise ValueError("proving a batch requires verify")
         return await self._writes.batch(ops, call, prove=prove)
@@ -350,9 +353,9 @@ class AsyncClient:
     ) -> TransferResult:
         """Move amounts between balances. The key has one outcome, however often it is submitted.
 
-        The amounts must sum to 0, and an add can have only `min`, `max` and `if_exists`. The record
-        under `key` keeps the outcome, the adds and `data`, which is any JSON value. With `subject`,
-        the data is encrypted, so that `erase` can make it unreadable.
+        The amounts must sum to 0, and an add can have only `min`, `max`, `if_exists` and `force`.
+        The record under `key` keeps the outcome, the adds and `data`, which is any JSON value. With
+        `subject`, the data is encrypted, so that `erase` can make it unreadable.
 
         A decline and a conflict are results. After an OutcomeUnknownError, repeat the call. At most
         one call is told "applied", and after a crash or an unknown outcome possibly none.
@@ -360,10 +363,14 @@ class AsyncClient:
         unless `no_sharing` is set.
         """
         request = TransferRequest(Transfer(key, adds, data=data, subject=subject))
-        return await Transfers(self._outcomes, self._lists, [request]).run_one()
+        return await self._transfers.run_one(request)
 
-    async def transfer_many(self, transfers: Iterable[Transfer]) -> list[TransferResult]:
+    async def transfer_many(
+        self, transfers: Iterable[Transfer | Reserve | Capture | Void]
+    ) -> list[TransferResult]:
         """Decide up to 10,000 transfers in order, in few requests, and return the result of each.
+
+        The list can have steps of holds among its transfers.
 
         An invalid transfer fails the call before anything is sent. Any other failure is the outcome
         "unknown" of the transfers that it affects. Later transfers may overtake an unknown one, but
@@ -372,7 +379,7 @@ class AsyncClient:
         requests = [TransferRequest(transfer) for transfer in islice(transfers, MAX_TRANSFERS + 1)]
         if len(requests) > MAX_TRANSFERS:
             raise ValueError(f"a call can have at most {MAX_TRANSFERS} transfers")
-        return await Transfers(self._outcomes, self._lists, requests).run()
+        return await self._transfers.run(requests)
 
     async def reserve(
         self,
@@ -388,7 +395,8 @@ class AsyncClient:
         This is a transfer from the account to its key followed by "+held". After `timeout` seconds,
         `scribe holds expire` may void the hold. If `void` came first, the result is "declined".
         """
-        return await self._holds.reserve(key, debit, timeout, data, subject)
+        request = TransferRequest(Reserve(key, debit, timeout, data=data, subject=subject))
+        return await self._transfers.run_one(request)
 
     async def capture(
         self, key: Key, adds: Sequence[Add], *, data: Any = None, subject: str | None = None
@@ -399,15 +407,53 @@ class AsyncClient:
         A capture is never declined: HoldNotFoundError, HoldExceededError and the rejection of an
         add append nothing, and leave the hold as it is.
         """
-        return await self._holds.capture(key, adds, data, subject)
+        request = TransferRequest(Capture(key, adds, data=data, subject=subject))
+        return await self._transfers.run_one(request)
 
-    async def void(self, key: Key) -> TransferResult:
+    async def void(self, key: Key, *, data: Any = None) -> TransferResult:
         """Return the whole hold that was reserved under `key` to its payer.
 
         The result is "conflict" if the hold was captured. It is "declined" if the reservation was
         declined or has not arrived; then no reservation under `key` will ever hold money.
+        The record keeps `data`, which a repetition need not match.
         """
-        return await self._holds.void(key)
+        return await self._transfers.run_one(TransferRequest(Void(key, data=data)))
+
+    async def limit_account(
+        self,
+        key: Key,
+        *,
+        min: Limit | None = None,
+        max: Limit | None = None,
+        idempotency_key: str | None = None,
+    ) -> TermsResult:
+        """Give an account its own bounds, in place of those of its book. None keeps a bound.
+
+        A bound is an int, "none" for no bound at all, or "rules" for that of the book again.
+
+        This and the other changes of terms need a book that the node decides, and an access key
+        that its rules name or an admin. A verifying client proves the change, but not a rejection.
+        """
+        return await change_terms(self._writes, key, to_limits(min, max), idempotency_key)
+
+    async def freeze_account(self, key: Key, *, idempotency_key: str | None = None) -> TermsResult:
+        """Decline the debits of an account, except for forced ones. Its holds can be captured."""
+        return await change_terms(self._writes, key, Change(state="frozen"), idempotency_key)
+
+    async def unfreeze_account(
+        self, key: Key, *, idempotency_key: str | None = None
+    ) -> TermsResult:
+        """End the freeze of an account. A closed account raises AddRejectedError."""
+        return await change_terms(self._writes, key, Change(state="open"), idempotency_key)
+
+    async def close_account(self, key: Key, *, idempotency_key: str | None = None) -> TermsResult:
+        """Decline all debits and credits of an account. Its balance and held amount must be 0."""
+        return await change_terms(self._writes, key, Change(state="closed"), idempotency_key)
+
+    async def reopen_account(self, key: Key, *, idempotency_key: str | None = None) -> TermsResult:
+        """Open an account again, whether it is closed or frozen."""
+        change = Change(state="open", reopen=True)
+        return await change_terms(self._writes, key, change, idempotency_key)
 
     async def evidence(
         self,

@@ -29,7 +29,7 @@ from ._wire import Params, parsing
 
 
 class Attached:
-    """The proofs of one write, or of one list of writes. A server may omit any of them."""
+    """The proofs of one write, or of one request of transfers. A server may omit any of them."""
 
     def __init__(
         self, driver: ProofDriver, states: StateProver, answers: Answers, keys: KeyProver
@@ -47,13 +47,19 @@ class Attached:
 
     async def request(self, ops: Sequence[Operation], prove: bool, least: str) -> Params:
         """Return the parameters of the write. `least` suffices to prove its entries."""
-        mode = least if prove else "encrypted"
         if prove and any(op.kind == "add" or has_condition(op) for op in ops):
-            choice = await self._choose_attached()
-            mode = "signed" if choice.proof == "answer" else "state"
-            self.sent = self._states.view.get()
-        params: Params = {"prove": mode, "since": self.sent.size or None}
-        return params | self.sent.params if mode == "state" else params
+            return await self.request_versions()
+        return {"prove": least if prove else "encrypted", "since": self.sent.size or None}
+
+    async def request_versions(self) -> Params:
+        """Return the parameters of a write whose proof needs the versions that precede it."""
+        choice = await self._choose_attached()
+        self.sent = self._states.view.get()
+        since = self.sent.size or None
+        if choice.proof == "answer":
+            return {"prove": "signed", "since": since}
+        params: Params = {"prove": "state", "since": since}
+        return params | self.sent.params
 
     async def receive(self, fields: dict[str, Any]) -> None:
         with parsing("receipt"):
@@ -61,7 +67,7 @@ class Attached:
         await self._open(answer, state)
 
     async def receive_list(self, answer: bytes, state: bytes) -> None:
-        """Verify the proofs that the writes of a list share."""
+        """Verify the proofs that the transfers of a request share."""
         self._is_list = True
         await self._open(answer, state)
         if self.shown and not self._state:

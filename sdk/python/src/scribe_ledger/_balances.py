@@ -8,7 +8,8 @@ from ._operations import BALANCE_TYPE, COMMITTED_PREFIX, INT128, Add, Operation,
 
 MAX_BALANCE_BYTES = 64
 
-_COMMITTED = re.compile(COMMITTED_PREFIX.encode() + rb"([\w-]{43})")
+_COMMITTED = re.compile(COMMITTED_PREFIX.encode() + rb"([\w-]{43})(?:;.*)?")  # and the terms
+_UNCOMMITTED = re.compile(BALANCE_TYPE.encode() + rb"(?:;(?:min|max|state)=[\w-]+)*")
 _TO_STANDARD_BASE64 = bytes.maketrans(b"-_", b"+/")
 _INTEGER = re.compile(rb"[ \t\r\n]*[+-]?[0-9]+[ \t\r\n]*")
 
@@ -21,6 +22,11 @@ def parse_balance(value: bytes) -> int | None:
 def has_commitment(content_type: bytes) -> bool:
     """Report whether a content type is that of a balance which only an add can have written."""
     return bool(_COMMITTED.fullmatch(content_type))
+
+
+def is_uncommitted(content_type: bytes) -> bool:
+    """Report whether a content type is that of a balance without a commitment."""
+    return bool(_UNCOMMITTED.fullmatch(content_type))
 
 
 def balance_after(write: Operation) -> int | None:

@@ -37,7 +37,6 @@ class Call:
     def __init__(self, key: str, is_new_key: bool, rejections: int) -> None:
         self.key, self.is_new_key, self.rejections = key, is_new_key, rejections
         self.is_transaction = False
-        self.is_transfer = False
         self.untrimmed_key: str | None = None  # the caller's spelling, until it is looked up
         self.may_be_applied = False  # refers to the current write
         self.attempts = Attempts()  # of the current write
@@ -51,8 +50,7 @@ class Call:
 
         self.attempts = request.attempts
         self.attempts.earlier = self.earlier
-        # A transfer's record protects it after the ledger has forgotten the idempotency key.
-        self.attempts.states_age = not self.is_transfer
+        self.attempts.states_age = True
 
         resends = 0
         while True:
@@ -64,7 +62,7 @@ class Call:
                 if (count := error._rejections) is None:
                     raise
                 if error.code != "attempt_cancelled":
-                    self.count_rejection(error)
+                    self._count_rejection(error)
                     raise
                 if (resends := resends + 1) > _MAX_RESENDS:
                     raise
@@ -87,7 +85,7 @@ class Call:
         if is_unknown and not is_forgotten:
             error.args = (f"{error} before {error.repeat_until:%Y-%m-%dT%H:%M:%SZ}",)
 
-    def count_rejection(self, error: ServerError) -> None:
+    def _count_rejection(self, error: ServerError) -> None:
         """Let the next attempt follow a rejection, unless another call was rejected meanwhile."""
         if error._rejections == self.rejections + 1:
             self.rejections += 1

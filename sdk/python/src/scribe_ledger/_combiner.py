@@ -20,13 +20,36 @@ from functools import partial
 from ._errors import DeadlineExceededError, ScribeError
 from ._fork import STATE_LOCK
 from ._io import IO, Timer
-from ._list_wire import ListSize
 from ._time_limit import TimeLimit, limit_wait
 from ._transport import Transport
 
 _MAX_QUEUE_WAIT = 0.05  # seconds for which a group waits for the preceding request
 _MAX_SHARED_WAIT = 1.0  # seconds for which a member waits for its group's request
 _WAIT_PER_ITEM = 0.004  # extends both, because a large request is not a stalled one
+
+_MAX_WRITES = 256
+_MAX_BYTES = 1 << 20
+_MAX_ENTRIES = 1000  # A node attaches no state proof for more keys.
+
+
+class ListSize:
+    """How much of its limits a list of transfers has used."""
+
+    writes = 0
+    _bytes = 0
+    _entries = 0
+
+    def can_add(self, size: int, entries: int) -> bool:
+        return (
+            self.writes < _MAX_WRITES
+            and self._bytes + size <= _MAX_BYTES
+            and self._entries + entries <= _MAX_ENTRIES
+        )
+
+    def add(self, size: int, entries: int) -> None:
+        self.writes += 1
+        self._bytes += size
+        self._entries += entries
 
 
 class _Group[T, R]:
@@ -79,7 +102,7 @@ class Combiner[T, R]:
         self._last: _Group[T, R] | None = None  # guarded by STATE_LOCK
 
     async def run(
-        self, item: T, alone: Callable[[], Awaitable[R | None]], size: int = 0, operations: int = 0
+        self, item: T, alone: Callable[[], Awaitable[R | None]], size: int = 0, entries: int = 0
     ) -> R | None:
         """Return the item's result from a shared request, or in a lone call that of `alone`.
 
@@ -93,12 +116,12 @@ class Combiner[T, R]:
         ticket = object()
         with STATE_LOCK:
             last = self._get_active_group()
-            if last and last.is_open and last.size.can_add(size, operations):
+            if last and last.is_open and last.size.can_add(size, entries):
                 group = last
             else:
                 group = self._add_group(last)
             group.items[ticket] = item
-            group.size.add(size, operations)
+            group.size.add(size, entries)
         if not last:
             return await self._run_alone(group, alone)
         try:

@@ -58,10 +58,11 @@ class ConditionFailedError(ServerError):
 
 
 class AddRejectedError(ServerError):
-    """An add to `key` failed, so its batch appended nothing.
+    """An add to `key` failed, so its request appended nothing.
 
-    `code` is bound_violated, integer_overflow, not_an_integer or add_to_subject. `balance` is the
-    key's value before the add, if that is a 128-bit integer.
+    `code` is bound_violated, integer_overflow, not_an_integer or add_to_subject. A capture or a
+    change of terms can also get account_frozen or account_closed. `balance` is the key's value
+    before the add, if that is a 128-bit integer.
     """
 
     key: str = ""
@@ -76,7 +77,7 @@ class RuleViolatedError(ServerError):
 
 
 class NotFoundError(ServerError):
-    """The key to delete has no live version."""
+    """The key to delete, or the account whose state is to change, has no live version."""
 
 
 class ErasedError(ServerError):
@@ -338,14 +339,13 @@ def outcome_forgotten(cause: Exception, idempotency_key: str | None) -> OutcomeU
 
 
 def transfer_unknown(cause: Exception) -> OutcomeUnknownError:
-    """Return the error of a transfer whose step has failed. Its key identifies the transfer."""
+    """Return the error of a transfer that may have been made. Its key identifies the transfer."""
     problem = str(cause)
     root: BaseException | None = cause
     if isinstance(cause, OutcomeUnknownError):
-        # The idempotency key of one batch is of no use to the caller.
-        remedy = _describe_remedy(cause.idempotency_key)
-        problem = problem.removeprefix(_MAY_BE_APPLIED).removesuffix(remedy)
-        problem = problem.removesuffix(_describe_only_remedy(cause.idempotency_key))
+        # A transfer has no idempotency key, so the remedy of other writes does not apply.
+        problem = problem.removeprefix(_MAY_BE_APPLIED).removesuffix(_describe_remedy(None))
+        problem = problem.removesuffix(_describe_only_remedy(None))
         root = cause.__cause__
     kind = UnprovenWriteError if isinstance(cause, UnprovenWriteError) else OutcomeUnknownError
     error = kind(f"the outcome of the transfer is unknown: {problem}; repeat it")
@@ -365,7 +365,14 @@ def _describe_only_remedy(idempotency_key: str | None) -> str:
 
 _UNPROVEN = "the server reports the write as committed, but it could not be proven: "
 _MAY_BE_APPLIED = "the write may have been applied: "
-_ADD_CODES = "bound_violated", "integer_overflow", "not_an_integer", "add_to_subject"
+_ADD_CODES = (
+    "bound_violated",
+    "integer_overflow",
+    "not_an_integer",
+    "add_to_subject",
+    "account_frozen",
+    "account_closed",
+)
 _CLASS_BY_CODE: dict[str, type[ServerError]] = {
     **dict.fromkeys(_ADD_CODES, AddRejectedError),
     "precondition_failed": ConditionFailedError,

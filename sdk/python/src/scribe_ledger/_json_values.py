@@ -48,11 +48,20 @@ def parse_strict_json(value: bytes) -> Any:
 
     Of two fields with one name, the last counts.
     """
+    return _parse_any_depth(value, _LAST_WINS)
+
+
+def parse_plain_json(value: bytes) -> Any:
+    """Like `parse_strict_json`, but with int and float. An overlong integer is a Decimal."""
+    return _parse_any_depth(value, _PLAIN)
+
+
+def _parse_any_depth(value: bytes, decoder: json.JSONDecoder) -> Any:
     text = replace_lone_surrogates(value.decode())
     try:
-        return _LAST_WINS.decode(text)
+        return decoder.decode(text)
     except RecursionError:  # The clients in other languages can write deeper values.
-        return _parse_without_recursion(text)
+        return _parse_without_recursion(text, decoder)
 
 
 def replace_lone_surrogates(text: str) -> str:
@@ -123,7 +132,7 @@ def is_deeper_than(text: bytes, depth: int) -> bool:
     return any(level > depth for level in accumulate(steps))
 
 
-def _parse_without_recursion(text: str) -> Any:
+def _parse_without_recursion(text: str, decoder: json.JSONDecoder) -> Any:
     top: list[Any] = []
     unclosed: list[Any] = [top]  # the arrays and objects around the offset `at`
     at = _skip_space(text, 0)
@@ -131,10 +140,10 @@ def _parse_without_recursion(text: str) -> Any:
         parent = unclosed[-1]
         if isinstance(parent, dict):
             name, at = _take_name(text, at)
-            value, at = _begin_value(text, at)
+            value, at = _begin_value(text, at, decoder)
             parent[name] = value
         else:
-            value, at = _begin_value(text, at)
+            value, at = _begin_value(text, at, decoder)
             parent.append(value)
         if isinstance(value, list | dict):
             unclosed.append(value)
@@ -151,7 +160,7 @@ def _parse_without_recursion(text: str) -> Any:
     return top[0]
 
 
-def _begin_value(text: str, at: int) -> tuple[Any, int]:
+def _begin_value(text: str, at: int, decoder: json.JSONDecoder) -> tuple[Any, int]:
     """Return a scalar, or an array or object that is still empty, and the next token's offset."""
     value: Any
     if text.startswith("[", at):
@@ -159,12 +168,12 @@ def _begin_value(text: str, at: int) -> tuple[Any, int]:
     elif text.startswith("{", at):
         value, end = {}, at + 1
     else:
-        value, end = _LAST_WINS.raw_decode(text, at)
+        value, end = decoder.raw_decode(text, at)
     return value, _skip_space(text, end)
 
 
 def _take_name(text: str, at: int) -> tuple[str, int]:
-    name, at = _begin_value(text, at)
+    name, at = _begin_value(text, at, _LAST_WINS)
     if not isinstance(name, str):
         raise ValueError("the name of a field is not a string")
     return name, _skip_separator(text, at, ":")
@@ -190,6 +199,13 @@ def _reject_constant(name: str) -> None:
     raise ValueError(f"{name} is not JSON")
 
 
+def _to_int(text: str) -> int | Decimal:
+    try:
+        return int(text)
+    except ValueError:  # The interpreter limits the number of digits.
+        return Decimal(text)
+
+
 def _new_decoder(to_object: Callable[[list[tuple[str, Any]]], Any]) -> json.JSONDecoder:
     return json.JSONDecoder(
         object_pairs_hook=to_object,
@@ -201,3 +217,4 @@ def _new_decoder(to_object: Callable[[list[tuple[str, Any]]], Any]) -> json.JSON
 
 _FIRST_WINS = _new_decoder(lambda pairs: dict(reversed(pairs)))
 _LAST_WINS = _new_decoder(dict)
+_PLAIN = json.JSONDecoder(parse_int=_to_int, parse_constant=_reject_constant)

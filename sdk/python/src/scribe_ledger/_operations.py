@@ -119,22 +119,8 @@ class Put(Operation):
         self.no_subject = no_subject
         if content_type:
             self.content_type = clean_header(content_type, "content_type", 114 if subject else 255)
-        if self.content_type.startswith(COMMITTED_PREFIX):
             # Only an add can write a commitment, so the copy of a balance has none.
-            self.content_type = BALANCE_TYPE
-
-
-class PutOrRead(Put):
-    """A plain put if absent, whose caller reads the key if it exists.
-
-    That read proves more than the rejection claims, so the rejection needs no proof of its own.
-    """
-
-    __slots__ = ()
-
-    def __init__(self, key: bytes, value: bytes, content_type: str) -> None:
-        Operation.__init__(self, key, if_absent=True)
-        self.value, self.content_type, self.no_subject = value, content_type, True
+            self.content_type = drop_commitment(self.content_type)
 
 
 class Add(Operation):
@@ -142,9 +128,12 @@ class Add(Operation):
 
     The batch fails with AddRejectedError unless the result is from `min` to `max`. With
     `if_exists`, an absent key fails it with ConditionFailedError.
+
+    In a transfer, a debit with `force` ignores a freeze, and the minimum of the account's terms and
+    of its book. The book's rules name the access keys that may force a debit.
     """
 
-    __slots__ = ("amount", "max", "min")
+    __slots__ = ("amount", "force", "max", "min")
     kind = "add"
 
     def __init__(
@@ -157,13 +146,17 @@ class Add(Operation):
         if_seq: int | str | None = None,
         if_absent: bool = False,
         if_exists: bool = False,
+        force: bool = False,
     ) -> None:
         super().__init__(key, if_seq=if_seq, if_absent=if_absent, if_exists=if_exists)
-        self.amount = _check_int128(amount, "amount")
-        self.min = None if min is None else _check_int128(min, "min")
-        self.max = None if max is None else _check_int128(max, "max")
+        self.amount = check_int128(amount, "amount")
+        self.min = None if min is None else check_int128(min, "min")
+        self.max = None if max is None else check_int128(max, "max")
         if min is not None and max is not None and min > max:
             raise ValueError(f"min {min} exceeds max {max}")
+        self.force = bool(force)
+        if force and amount >= 0:
+            raise ValueError(f"only a debit can be forced, but the amount is {amount}")
 
 
 class Delete(Operation):
@@ -207,6 +200,14 @@ class RangeCheck(Operation):
         self.size = size
 
 
+def drop_commitment(content_type: str) -> str:
+    """Return the content type of a balance without its commitment, but with its terms."""
+    if not content_type.startswith(COMMITTED_PREFIX):
+        return content_type
+    _, separator, terms = content_type.removeprefix(COMMITTED_PREFIX).partition(";")
+    return BALANCE_TYPE + separator + terms
+
+
 def has_condition(op: Operation) -> bool:
     return op.if_absent or op.if_exists or op.if_seq is not None
 
@@ -244,7 +245,7 @@ def encode_fields(op: Operation) -> bytes:
     return fields
 
 
-def _check_int128(number: int, name: str) -> int:
+def check_int128(number: int, name: str) -> int:
     if not isinstance(number, int) or isinstance(number, bool):
         raise TypeError(f"{name} must be an int, not {type(number).__name__}")
     if int(number) not in INT128:

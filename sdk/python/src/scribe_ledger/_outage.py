@@ -30,13 +30,12 @@ _GENERAL_FAILURES = (
 class Outage:
     """Remembers the failures of a call that concern the whole cluster, the client or a store.
 
-    Without it, each of thousands of writes would spend its own retries.
+    Without it, each of thousands of transfers would spend its own retries.
     """
 
     def __init__(self) -> None:
         self.cause: BaseException | None = None  # ends all requests
         self.has_store_failed = False  # the key store or the archive
-        self._key_store_failure: ServerError | None = None
 
     def observe(self, error: ScribeError) -> None:
         """Note the error of an operation whose retries have ended."""
@@ -44,19 +43,19 @@ class Outage:
         response = cause.__cause__ if isinstance(cause, UnavailableError) else cause
         if isinstance(response, ServerError) and is_store_failure(response):
             self.has_store_failed = True
-            if response.code == "key_store_unavailable":
-                self._key_store_failure = response
         elif not self.cause and _is_general(cause):
             self.cause = cause
 
-    def check(self, *, needs_key_store: bool = False) -> None:
+    def stop(self, error: ScribeError) -> None:
+        """End all requests, whatever the error is."""
+        cause = error.__cause__ if isinstance(error, OutcomeUnknownError) else error
+        self.cause = self.cause or cause or error
+
+    def check(self) -> None:
         """Raise UnavailableError if the call must not send a request."""
         if self.cause:
             message = f"the call has stopped after an earlier failure: {self.cause}"
             raise UnavailableError(message) from self.cause
-        if needs_key_store and self._key_store_failure:
-            message = f"the key store has failed earlier in the call: {self._key_store_failure}"
-            raise UnavailableError(message) from self._key_store_failure
 
 
 def _is_general(cause: BaseException | None) -> bool:

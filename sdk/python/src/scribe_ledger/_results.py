@@ -200,11 +200,23 @@ class DeclineReason(Serializable):
     """Why the add to `key` has failed. `balance` is the balance before it, if there was one.
 
     With "voided", a hold was voided before its reservation arrived, and `key` is empty.
+
+    With "bound_violated", `source` says whether the `bound` is that of the request, of the
+    account's terms or of the book's rules. The records of 0.10.0 have neither.
     """
 
-    code: Literal["bound_violated", "integer_overflow", "key_not_found", "voided"]
+    code: Literal[
+        "account_closed",
+        "account_frozen",
+        "bound_violated",
+        "integer_overflow",
+        "key_not_found",
+        "voided",
+    ]
     key: str
     balance: int | None = None
+    bound: int | None = None
+    source: Literal["request", "terms", "rules"] | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -220,7 +232,8 @@ class TransferResult(Serializable):
         receipt: Only if the outcome is "applied". It has the new balances.
         reason: Only for a decline.
         existing: Only for a conflict: the stored entry, unless it is erased or unreadable.
-        error: Only if the outcome is unknown: what `transfer` would have raised.
+        error: Only if the outcome is unknown: what `transfer` would have raised. Unless that is
+            an OutcomeUnknownError, this call has certainly not made the transfer.
         amounts_unproven: Only for "applied_before" in a verifying client: the record is proven,
             but not that the balances have changed by its amounts and within its bounds.
     """

@@ -22,9 +22,20 @@ from ._errors import (
     is_mismatch,
     outcome_unknown,
 )
-from ._operations import INT128, NO_JSON, Add, Check, Delete, Operation, Put, RangeCheck
+from ._operations import (
+    INT128,
+    NO_JSON,
+    Add,
+    Check,
+    Delete,
+    Operation,
+    Put,
+    RangeCheck,
+    drop_commitment,
+)
 from ._reads import Entries, Listing, Reads, Snapshot, take
 from ._results import Entry, TransactionResult, check_readable
+from ._terms import Terms, parse_account_terms
 from ._transport import backoff
 from ._writes import Writes
 
@@ -391,6 +402,9 @@ def _apply(writes: list[Operation], stored: Entry | None) -> Entry | None:
         return None
     if op.kind == "add":
         op = Sum(op, _sum_balance(writes, stored))
+        has_only_adds = all(write.kind == "add" for write in writes)
+        if stored and has_only_adds and parse_account_terms(stored) != Terms():
+            op.content_type = drop_commitment(stored.content_type)
     now = datetime.now(UTC)
     return Entry(
         decode_key(op.key),

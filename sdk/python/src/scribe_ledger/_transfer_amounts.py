@@ -3,7 +3,7 @@
 See "The amounts of an earlier call" in docs/reference/format/transfer.md.
 """
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from hashlib import sha256
 from itertools import batched, chain
 from typing import NamedTuple
@@ -31,11 +31,19 @@ class Balance(NamedTuple):
 
 
 class Amounts:
-    """Compares one applied record with the entries that are read for it. It performs no I/O."""
+    """Compares one applied record with the entries that are read for it. It performs no I/O.
 
-    def __init__(self, record: Entry) -> None:
+    `requested` has the adds of this call, which differ from the record's at most in their bounds,
+    their flags and the order of their keys.
+    """
+
+    def __init__(self, record: Entry, requested: Sequence[RecordedAdd]) -> None:
         self._record = record
         self._adds = parse_applied_adds(record)
+        seqs_by_key = sorted(self._adds, key=lambda seq: self._adds[seq].key)
+        self._requested = dict(
+            zip(seqs_by_key, sorted(requested, key=lambda a: a.key), strict=True)
+        )
         self.seqs = range(min(self._adds), max(self._adds) + 1)
         self._bound: list[Balance] = []
         self.opening: dict[bytes, int | None] = {}  # the balances before `seqs`, as far as known
@@ -93,7 +101,9 @@ class Amounts:
                     f"the balance in entry {seq} contradicts the transfer's record in entry "
                     f"{self._record.seq}: {breach}"
                 )
-            matches += before is not None and entry.value is not None
+            if before is not None and entry.value is not None:
+                # An earlier call may have had other bounds, so this is no contradiction.
+                matches += self._requested[seq].can_leave(entry.value)
             balances[key] = entry.value
             absent.discard(key)
         return self.error or matches == len(self._adds)
@@ -129,9 +139,8 @@ class AmountChecks:
         self._entries = SharedRead(transport, self._read_entries)
         self._versions = SharedRead(transport, self._read_versions)
 
-    async def check(self, records: list[Entry], outage: Outage) -> list[bool | ScribeError]:
+    async def check(self, checks: list[Amounts], outage: Outage) -> list[bool | ScribeError]:
         """Return the result of `Amounts.compare` for each applied record."""
-        checks = [Amounts(record) for record in records]
         following = await self._fetch({check: list(check.seqs) for check in checks}, outage)
         for check, entries in following.items():
             check.bind(entries)

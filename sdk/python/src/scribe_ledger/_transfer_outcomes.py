@@ -1,26 +1,24 @@
-"""Reads the outcomes that earlier calls have recorded: step 4 of a transfer."""
+"""Reads the outcomes that other calls have recorded."""
 
 from collections.abc import Sequence
-from dataclasses import replace
 from itertools import chain
 
 from ._consistency import Consistency
-from ._errors import ScribeError, transfer_unknown
+from ._errors import ScribeError, VerificationError, require, transfer_unknown
 from ._outage import Outage
 from ._reads import Reads
 from ._results import Entry, TransferResult
 from ._shared_read import SharedRead
-from ._transfer_amounts import AmountChecks
-from ._transfer_records import TransferRequest
+from ._transfer_amounts import AmountChecks, Amounts
+from ._transfer_records import Finding, TransferRequest
+from ._transfer_wire import Decision
 from ._transport import Transport
 
-# The result of a transfer, the error of reading its record, or None if it has no record.
-type Recorded = TransferResult | ScribeError | None
-type Versions = list[Entry | None]
+type _Versions = list[Entry | None]
 
 
 class Outcomes:
-    """Safe for concurrent use."""
+    """Only a verifying client has `amounts`. Safe for concurrent use."""
 
     def __init__(self, transport: Transport, reads: Reads, amounts: AmountChecks | None) -> None:
         self._reads = reads
@@ -28,68 +26,91 @@ class Outcomes:
         self._records = SharedRead(transport, self._read_records)
 
     async def read(
-        self, requests: list[TransferRequest], outage: Outage
-    ) -> dict[TransferRequest, Recorded]:
-        versions = await self._records.run([request.keys for request in requests], outage)
-        return await self.evaluate(requests, versions, outage)
+        self, claims: Sequence[tuple[TransferRequest, Decision]], outage: Outage
+    ) -> list[TransferResult]:
+        """Return the result of each request, which the node reports as decided by another call.
 
-    async def read_keys(self, keys: list[bytes]) -> Versions:
-        """Return the live versions of keys, from one state."""
-        [found] = await self._records.run([keys], Outage())
-        if isinstance(found, ScribeError):
-            raise found
-        return found
-
-    async def evaluate(
-        self,
-        requests: list[TransferRequest],
-        versions: Sequence[Versions | ScribeError],
-        outage: Outage,
-    ) -> dict[TransferRequest, Recorded]:
-        """Like `read`, for a caller that has already read the keys of each request."""
-        results: dict[TransferRequest, Recorded] = {}
-        applied: list[tuple[TransferRequest, Entry, TransferResult]] = []
-        for request, found in zip(requests, versions, strict=True):
-            if isinstance(found, ScribeError):
-                results[request] = found
-                continue
-            record, *data = found
-            if not record:
-                results[request] = None
-                continue
-            result = _compare(request, record, *data)
-            results[request] = result
-            if result.outcome == "applied_before":
-                applied.append((request, record, result))
+        A client that does not verify passes only conflicts.
+        """
         if not self._amounts:
-            return results
-        verdicts = await self._amounts.check([record for _, record, _ in applied], outage)
-        for (request, _, result), verdict in zip(applied, verdicts, strict=True):
-            if isinstance(verdict, ScribeError):
-                results[request] = TransferResult("unknown", error=transfer_unknown(verdict))
-            elif not verdict:
-                results[request] = replace(result, amounts_unproven=True)
+            return await self._read_conflicts(claims, outage)
+
+        requests = [request for request, _ in claims]
+        versions = await self._records.run([request.keys for request in requests], outage)
+        findings = list(map(_derive_outcome, requests, versions, strict=True))
+
+        checks = {
+            index: Amounts(finding.entry, finding.adds)
+            for index, finding in enumerate(findings)
+            if isinstance(finding, Finding) and finding.outcome == "applied_before"
+        }
+        checked = await self._amounts.check(list(checks.values()), outage)
+        verdicts = dict(zip(checks, checked, strict=True))
+        return [_to_result(finding, verdicts.get(i, True)) for i, finding in enumerate(findings)]
+
+    async def _read_conflicts(
+        self, claims: Sequence[tuple[TransferRequest, Decision]], outage: Outage
+    ) -> list[TransferResult]:
+        keys = [[r.record_key if d.key.endswith("+close") else r.key] for r, d in claims]
+        results = []
+        for (_, decision), found in zip(claims, await self._records.run(keys, outage), strict=True):
+            if isinstance(found, ScribeError):
+                results.append(_to_unknown(found))
+                continue
+
+            [entry] = found
+            is_same = entry and entry.seq == decision.seq and entry.value is not None
+            existing = entry if is_same else None
+            results.append(TransferResult("conflict", decision.seq, existing=existing))
         return results
 
     async def _read_records(
         self, wanted: list[list[bytes]], consistency: Consistency
-    ) -> list[Versions]:
+    ) -> list[_Versions]:
         keys = list(dict.fromkeys(chain.from_iterable(wanted)))
         entries, _ = await self._reads.get_many(keys, None, consistency)
         found = dict(zip(keys, entries, strict=True))
         return [[found[key] for key in group] for group in wanted]
 
 
-def _compare(request: TransferRequest, record: Entry, data: Entry | None = None) -> TransferResult:
+def _derive_outcome(
+    request: TransferRequest, versions: _Versions | ScribeError
+) -> Finding | ScribeError:
+    if isinstance(versions, ScribeError):
+        return versions
+
     try:
-        outcome, reason = request.compare(record, data)
+        finding = request.find_outcome(versions)
+        if not finding:
+            raise VerificationError("the server has reported an outcome that is not recorded")
+
+        record = finding.record
+        if record and record._salt == request.salt:
+            # Withholding the record must not spare an altered request or a false decline its check.
+            is_exact = request.is_exact(record) and finding.outcome != "conflict"
+            require(is_exact, "the transfer's record does not match the request")
+            require(record.restored or not record.reason, "the server withholds a decline's proof")
     except ScribeError as error:
-        return TransferResult("unknown", error=transfer_unknown(error))
+        return error
+    return finding
+
+
+def _to_result(finding: Finding | ScribeError, has_amounts: bool | ScribeError) -> TransferResult:
+    if isinstance(finding, ScribeError):
+        return _to_unknown(finding)
+    if isinstance(has_amounts, ScribeError):
+        return _to_unknown(has_amounts)
+
+    outcome, entry, record, _ = finding
     if outcome == "conflict":
-        return to_conflict(record)
-    return TransferResult(outcome, record.seq, record.proven, reason=reason)
+        existing = None if entry.value is None else entry
+        return TransferResult(outcome, entry.seq, entry.proven, existing=existing)
+
+    reason = record.reason if record else None
+    return TransferResult(
+        outcome, entry.seq, entry.proven, reason=reason, amounts_unproven=not has_amounts
+    )
 
 
-def to_conflict(stored: Entry) -> TransferResult:
-    existing = None if stored.value is None else stored
-    return TransferResult("conflict", stored.seq, stored.proven, existing=existing)
+def _to_unknown(error: ScribeError) -> TransferResult:
+    return TransferResult("unknown", error=transfer_unknown(error))

@@ -1,10 +1,10 @@
 """The only parser of a transfer's record: see "The record" in docs/reference/format/transfer.md."""
 
 import re
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any, Literal
 
-from ._json_values import parse_strict_json
+from ._json_values import parse_plain_json, parse_strict_json
 from ._operations import INT128
 from ._results import DeclineReason, Entry
 from ._serializable import Serializable
@@ -14,7 +14,13 @@ HELD_SUFFIX = "+held"
 MAX_TIMEOUT = 100 * 365 * 24 * 60 * 60
 VOIDED = DeclineReason("voided", "")
 
-_DECLINE_CODES = "bound_violated", "integer_overflow", "key_not_found"
+_DECLINE_CODES = (
+    "account_closed",
+    "account_frozen",
+    "bound_violated",
+    "integer_overflow",
+    "key_not_found",
+)
 _SALT = re.compile(r"[0-9a-fA-F]{32}")
 _SHORTEST_INTEGER = re.compile(r"0|-?[1-9][0-9]{0,38}")
 
@@ -30,6 +36,7 @@ class RecordedAdd(Serializable):
     min: int | None = None
     max: int | None = None
     if_exists: bool = False
+    force: bool = False
 
     def can_leave(self, balance: int) -> bool:
         """Report whether a balance is within the bounds."""
@@ -51,6 +58,9 @@ class TransferRecord(Serializable):
     """A valid record. Only a decline has a `reason`, and only a step of a hold has `hold`.
 
     An applied record has paid someone only if it has no `hold`, or if that is a capture.
+
+    `data` is None if the record `has_subject`: the data is then under its key followed by "/data".
+    A `restored` decline is a copy from a lost region, and its reason was true only there.
     """
 
     outcome: Literal["applied", "declined"]
@@ -58,7 +68,10 @@ class TransferRecord(Serializable):
     hold: HoldStep | None = None
     reason: DeclineReason | None = None
     has_subject: bool = False
-    _data: Any = field(default=None, repr=False, compare=False)
+    restored: bool = False
+    data: Any = field(default=None, hash=False)  # Only `parse_transfer_record` sets it.
+    _exact_data: Any = field(default=None, repr=False, compare=False)  # for `is_same_json`
+    _salt: str = field(default="", repr=False, compare=False)
 
 
 def parse_transfer_record(entry: Entry) -> TransferRecord | None:
@@ -69,7 +82,11 @@ def parse_transfer_record(entry: Entry) -> TransferRecord | None:
     if has_record_type(entry) and entry.value is None and not entry.deleted:
         # A watcher that took this for a foreign value would miss a payment.
         raise ValueError(f"entry {entry.seq} of {entry.key!r} was read without its value")
-    return parse_record(entry)
+
+    record = parse_record(entry)
+    if not record or record._exact_data is None:
+        return record
+    return replace(record, data=parse_plain_json(entry.value or b"")["data"])
 
 
 def has_record_type(entry: Entry) -> bool:
@@ -104,17 +121,22 @@ def place_adds(record: TransferRecord | None, seq: int) -> dict[int, RecordedAdd
 
 def parse_record(entry: Entry) -> TransferRecord | None:
     """Return None for a foreign value."""
-    if not has_record_type(entry):
-        return None
+    return parse_value(entry.value or b"") if has_record_type(entry) else None
+
+
+def parse_value(value: bytes) -> TransferRecord | None:
+    """Like `parse_record`, for a value with the content type of a record."""
     try:
-        fields = _drop_nulls(parse_strict_json(entry.value or b""))
+        fields = _drop_nulls(parse_strict_json(value))
         record = TransferRecord(
             fields["outcome"],
             _parse_adds(fields["adds"]),
             _parse_hold(_drop_nulls(fields["hold"])) if "hold" in fields else None,
-            _parse_reason(_drop_nulls(fields["reason"])) if "reason" in fields else None,
+            parse_reason(fields["reason"]) if "reason" in fields else None,
             _parse_flag(fields, "has_subject"),
-            fields.get("data"),
+            _parse_flag(fields, "restored"),
+            _exact_data=fields.get("data"),
+            _salt=fields["salt"],
         )
         has_salt = bool(_SALT.fullmatch(fields["salt"]))
     except ValueError, LookupError, TypeError:
@@ -126,7 +148,7 @@ def _is_consistent(record: TransferRecord) -> bool:
     reason = record.reason
     if record.outcome != ("declined" if reason else "applied"):
         return False
-    if record.has_subject and record._data is not None:
+    if record.has_subject and record._exact_data is not None:
         return False
     if is_early_void(record):
         return record.hold == HoldStep("void") and not record.adds
@@ -179,16 +201,24 @@ def _parse_add(fields: dict[str, Any]) -> RecordedAdd:
     key, amount = _parse_key(fields), _parse_number(fields["amount"])
     least = _parse_number(fields["min"]) if "min" in fields else None
     most = _parse_number(fields["max"]) if "max" in fields else None
-    return RecordedAdd(key, amount, least, most, _parse_flag(fields, "if_exists"))
+    flags = _parse_flag(fields, "if_exists"), _parse_flag(fields, "force")
+    return RecordedAdd(key, amount, least, most, *flags)
 
 
-def _parse_reason(fields: dict[str, Any]) -> DeclineReason:
+def parse_reason(stated: Any) -> DeclineReason:
+    """Parse the reason of a record or a result, or raise ValueError, LookupError or TypeError."""
+    fields = _drop_nulls(stated)
     balance = _parse_number(fields["balance"]) if "balance" in fields else None
+    bound = _parse_number(fields["bound"]) if "bound" in fields else None
+    source = fields.get("source")
+    if source not in (None, "request", "terms", "rules"):
+        raise ValueError("unknown source")
+
     if fields["code"] == "voided":
         return VOIDED
     if fields["code"] not in _DECLINE_CODES:
         raise ValueError("unknown reason")
-    return DeclineReason(fields["code"], _parse_key(fields), balance)
+    return DeclineReason(fields["code"], _parse_key(fields), balance, bound, source)
 
 
 def _parse_key(fields: dict[str, Any]) -> str:

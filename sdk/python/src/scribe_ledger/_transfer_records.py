@@ -1,24 +1,31 @@
-"""The requests of transfers, as defined in docs/reference/format/transfer.md."""
+"""The requests of transfers and holds, as defined in docs/reference/format/transfer.md."""
 
+import math
 import os
+from base64 import b64encode
 from collections.abc import Sequence
 from dataclasses import KW_ONLY, dataclass
+from datetime import timedelta
 from typing import Any, Literal, NamedTuple
 
-from ._encoding import Key, check_subject, encode_key
+from ._encoding import MAX_KEY_BYTES, Key, check_subject, encode_key
 from ._json_values import is_deeper_than, is_same_json, parse_strict_json, replace_lone_surrogates
-from ._operations import Add, Operation, Put, PutOrRead, encode_json
-from ._results import DeclineReason, Entry, check_readable
+from ._operations import Add, encode_json
+from ._results import Entry, check_readable
 from ._transfer_parser import (
-    RECORD_TYPE,
+    HELD_SUFFIX,
+    MAX_TIMEOUT,
     HoldStep,
     RecordedAdd,
     TransferRecord,
+    get_action,
     is_early_void,
     parse_record,
 )
 
 _DATA_SUFFIX = b"/data"
+_CLOSE_SUFFIX = b"+close"
+_MAX_HOLD_KEY_BYTES = MAX_KEY_BYTES - len(_CLOSE_SUFFIX + _DATA_SUFFIX)
 _MAX_DATA_DEPTH = 10_000
 _TOO_DEEP = "the data of a transfer is nested too deeply"
 
@@ -34,133 +41,280 @@ class Transfer:
     subject: str | None = None
 
 
-class Verdict(NamedTuple):
-    """What a stored value means for a request."""
+@dataclass(frozen=True, slots=True)
+class Reserve:
+    """The arguments of `reserve`, as an element of `transfer_many`."""
+
+    key: Key
+    debit: Add
+    timeout: float | timedelta
+    _: KW_ONLY
+    data: Any = None
+    subject: str | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Capture:
+    """The arguments of `capture`, as an element of `transfer_many`."""
+
+    key: Key
+    adds: Sequence[Add]
+    _: KW_ONLY
+    data: Any = None
+    subject: str | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Void:
+    """The arguments of `void`, as an element of `transfer_many`."""
+
+    key: Key
+    _: KW_ONLY
+    data: Any = None
+
+
+type Step = Transfer | Reserve | Capture | Void
+
+
+class Finding(NamedTuple):
+    """The outcome that a stored entry gives a request. A foreign value has no record."""
 
     outcome: Literal["applied_before", "declined", "conflict"]
-    reason: DeclineReason | None = None
+    entry: Entry
+    record: TransferRecord | None
+    # With the same content, the adds of the record that the request would have written.
+    adds: Sequence[RecordedAdd] = ()
 
 
 class TransferRequest:
-    """A valid transfer. The constructor raises ValueError or TypeError for any other.
+    """A valid request with a new salt. The constructor raises ValueError or TypeError otherwise.
 
-    A capture or a void is incomplete until `prepend` has given it the adds that release its hold.
+    `adds` has those of a transfer, a reservation's debit and held amount, or a capture's payments.
     """
 
-    __slots__ = ("_data", "accounts", "adds", "hold", "key", "subject")
+    __slots__ = ("_content", "_data", "adds", "body", "hold", "key", "salt", "subject")
 
-    def __init__(self, transfer: Transfer, hold: HoldStep | None = None) -> None:
-        if not isinstance(transfer, Transfer):
-            raise TypeError(f"expected a Transfer, not {type(transfer).__name__}")
-        self.key = encode_key(transfer.key)
-        if self.key.endswith(_DATA_SUFFIX):
-            raise ValueError("the key of a transfer must not end in /data")
-        self.adds = list(transfer.adds)
-        self.hold = hold
-        _check_adds(self.key, self.adds)
-        if not self.is_closing:
-            _check_balanced(self.adds)
-        self.accounts = [add.key for add in self.adds]
-        self._data = _encode_data(transfer.data)
-        self.subject = transfer.subject
-        if self.subject is not None:
-            check_subject(self.subject)
-            encode_key(self.key + _DATA_SUFFIX)
+    def __init__(self, step: Step) -> None:
+        self.hold, given = _split_step(step)
+        self.key = encode_key(step.key)
+        self.subject = None if isinstance(step, Void) else step.subject
+        self.salt = os.urandom(16).hex()
+        self._data = _encode_data(step.data)
 
-    @property
-    def keys(self) -> list[bytes]:
-        """The key of the record, and that of the data if it has an entry."""
-        return [self.key, self.key + _DATA_SUFFIX] if self.subject else [self.key]
+        self._check_key()
+        for add in given:
+            self._check_add(add)
+        self._check_amounts(given)
+
+        self.adds = given
+        if isinstance(step, Reserve):
+            self.adds = [*given, Add(step.debit.key + HELD_SUFFIX.encode(), -step.debit.amount)]
+
+        self._content = self._encode_content(given)
+        subject = b',"subject":' + encode_json(self.subject) if self.subject else b""
+        self.body = b"{%b%b%b}" % (_encode_key(self.key), subject, self._content)
 
     @property
     def is_closing(self) -> bool:
-        """Whether it is a capture or a void, for which a rejected add is no decline."""
+        """Whether it is a capture or a void."""
         return self.hold is not None and self.hold.action != "reserve"
 
     @property
-    def is_early_void(self) -> bool:
-        """Whether it voids a hold that has no reservation to release."""
-        return self.is_closing and not self.adds
+    def is_void(self) -> bool:
+        return self.hold is not None and self.hold.action == "void"
 
-    def prepend(self, adds: list[Add]) -> None:
-        self.adds = adds + self.adds
-        self.accounts = [add.key for add in self.adds]
+    @property
+    def record_key(self) -> bytes:
+        """The key of the record, unless the request becomes an early void."""
+        return self.key + _CLOSE_SUFFIX if self.is_closing else self.key
 
-    def build_batch(self, decline: DeclineReason | None) -> list[Operation]:
-        """Return the batch that applies the transfer, or the one that records its decline."""
-        ops: list[Operation] = [PutOrRead(self.key, self._encode_record(decline), RECORD_TYPE)]
-        if self.subject:
-            data = Put(
-                self.key + _DATA_SUFFIX,
-                self._wrap_data(),
-                content_type="application/json",
-                subject=self.subject,
-                if_absent=True,
-            )
-            ops.append(data)
-        if not decline:
-            ops += self.adds
-        return ops
+    @property
+    def data_key(self) -> bytes:
+        return self.record_key + _DATA_SUFFIX
 
-    def compare(self, record: Entry, data: Entry | None = None) -> Verdict:
-        """Compare the request with the live versions of `keys`.
+    @property
+    def keys(self) -> list[bytes]:
+        """The keys whose values `find_outcome` needs."""
+        records = [self.key, self.record_key] if self.is_closing else [self.key]
+        return [*records, self.data_key] if self.subject else records
+
+    @property
+    def entries(self) -> int:
+        """The number of entries that the request appends if it is applied."""
+        return 1 + bool(self.subject) + len(self.adds) + (2 if self.is_closing else 0)
+
+    @property
+    def wrapped_data(self) -> bytes:
+        """The value under `data_key`, whose fields cannot be taken for those of a record."""
+        return b'{"data":%b}' % self._data
+
+    def is_plainly_applied_by(self, value: bytes) -> bool:
+        """A fast path of `is_exact`: report whether value is the usual record of a transfer."""
+        is_plain = not self.hold and not self.subject
+        return is_plain and value == b'{"outcome":"applied"%b}' % self._content
+
+    def is_exact(self, record: TransferRecord) -> bool:
+        """Report whether a record has this call's salt, and exactly its request."""
+        if record._salt != self.salt or record.hold != self.hold:
+            return False
+        if record.has_subject != bool(self.subject):
+            return False
+        if not self.subject and not is_same_json(record._exact_data, _parse(self._data)):
+            return False
+
+        if is_early_void(record):
+            return True
+        if not self.is_closing:
+            return list(record.adds) == self._list_adds()
+
+        # The reservation is not at hand, so only the audit proves that the record matches it.
+        held, payer = record.adds[:2]
+        adds = self._list_closing_adds(payer.key, -held.amount)
+        return held.amount < 0 and list(record.adds) == adds
+
+    def find_outcome(self, versions: Sequence[Entry | None]) -> Finding | None:
+        """Return the outcome that the live versions of `keys` give the request, if any.
 
         Raise ScribeError if the data cannot be compared now.
         """
-        stored = parse_record(record)
-        is_reservation = self.hold is not None and self.hold.action == "reserve"
-        if stored and is_reservation and is_early_void(stored):
-            return Verdict("declined", stored.reason)
-        if not stored or not self._has_same_content(stored, data):
-            return Verdict("conflict")
-        return Verdict("declined" if stored.reason else "applied_before", stored.reason)
+        first = versions[0]
+        if not first:
+            return None
 
-    def _wrap_data(self) -> bytes:
-        """The wrapper keeps a field of the data from being taken for a field of a record."""
-        return b'{"data":%b}' % self._data
+        data = versions[-1] if self.subject else None
+        record = parse_record(first)
+        if record and record.hold and record.reason:
+            # An early void could not know the content of its reservation.
+            is_late_reservation = is_early_void(record) and self.hold and not self.is_closing
+            if self.is_void or is_late_reservation:
+                return Finding("declined", first, record)
 
-    def _encode_record(self, decline: DeclineReason | None) -> bytes:
-        outcome = b"declined" if decline else b"applied"
-        record = b'{"outcome":"%b"' % outcome
-        if self.hold:
-            record += b',"hold":' + _encode_hold(self.hold)
-        record += b',"adds":[%b]' % b",".join(map(_encode_add, self.adds))
-        if decline:
-            reason: dict[str, str] = {"code": decline.code}
-            if decline.key:
-                reason["key"] = decline.key
-            if decline.balance is not None:
-                reason["balance"] = str(decline.balance)
-            record += b',"reason":' + encode_json(reason)
-        if self.subject:
-            record += b',"has_subject":true'
-        elif self._data != b"null":
-            record += b',"data":' + self._data
-        return b'%b,"salt":"%b"}' % (record, os.urandom(16).hex().encode())
+        if not self.is_closing:
+            return self._compare(first, record, self._list_adds(), data)
+        if not record or record.reason or get_action(record) != "reserve":
+            return Finding("conflict", first, record)
 
-    def _has_same_content(self, stored: TransferRecord, data: Entry | None) -> bool:
-        adds = [
-            RecordedAdd(a.key.decode(), a.amount, a.min, a.max, bool(a.if_exists))
-            for a in self.adds
-        ]
-        if _sort_by_key(adds) != _sort_by_key(stored.adds) or self.hold != stored.hold:
-            return False
-        if self.hold == HoldStep("void"):
+        closing = versions[1]
+        if not closing:
+            return None
+        debit, held = record.adds
+        adds = self._list_closing_adds(debit.key, held.amount)
+        return self._compare(closing, parse_record(closing), adds, data)
+
+    def _compare(
+        self,
+        entry: Entry,
+        record: TransferRecord | None,
+        adds: list[RecordedAdd] | None,
+        data: Entry | None,
+    ) -> Finding:
+        if not record or adds is None or record.hold != self.hold:
+            return Finding("conflict", entry, record)
+        if _list_money(adds) != _list_money(record.adds) or not self._has_same_data(record, data):
+            return Finding("conflict", entry, record)
+        return Finding("declined" if record.reason else "applied_before", entry, record, adds)
+
+    def _has_same_data(self, record: TransferRecord, data: Entry | None) -> bool:
+        if self.is_void:
             # An expiry is a void with data, and must count as the same void.
             return True
-        if stored.has_subject != bool(self.subject):
+        if record.has_subject != bool(self.subject):
             return False
         if not self.subject:
-            return is_same_json(stored._data, _parse(self._data))
+            return is_same_json(record._exact_data, _parse(self._data))
         if not data or data.erased or data.lost:
             # Nothing is left to compare, and the transfer must keep its outcome.
             return True
+
         check_readable(data)
         try:
             value = _parse(data.value)
         except ValueError:
             return False
-        return data.subject == self.subject and is_same_json(value, _parse(self._wrap_data()))
+        return data.subject == self.subject and is_same_json(value, _parse(self.wrapped_data))
+
+    def _list_adds(self) -> list[RecordedAdd]:
+        return [
+            RecordedAdd(a.key.decode(), a.amount, a.min, a.max, bool(a.if_exists), a.force)
+            for a in self.adds
+        ]
+
+    def _list_closing_adds(self, payer: str, held: int) -> list[RecordedAdd] | None:
+        """Return the adds that close a hold, or None if the payments exceed it."""
+        rest = held - sum(add.amount for add in self.adds)
+        if rest < 0:
+            return None
+        release = RecordedAdd(payer + HELD_SUFFIX, -held, min=0)
+        return [release, RecordedAdd(payer, rest), *self._list_adds()]
+
+    def _encode_content(self, adds: list[Add]) -> bytes:
+        """Return the fields that a request shares with its record, each after a comma."""
+        content = b',"hold":' + _encode_hold(self.hold) if self.hold else b""
+        if adds:
+            content += b',"adds":[%b]' % b",".join(map(_encode_add, adds))
+        if self._data != b"null":
+            content += b',"data":' + self._data
+        return b'%b,"salt":"%b"' % (content, self.salt.encode())
+
+    def _check_key(self) -> None:
+        if self.key.endswith(_DATA_SUFFIX):
+            raise ValueError("the key of a transfer must not end in /data")
+        if self.hold and self.key.endswith(_CLOSE_SUFFIX):
+            raise ValueError("the key of a hold must not end in +close")
+        if self.hold and len(self.key) > _MAX_HOLD_KEY_BYTES:
+            raise ValueError(f"the key of a hold must have at most {_MAX_HOLD_KEY_BYTES} bytes")
+
+        if self.subject is not None:
+            check_subject(self.subject)
+            encode_key(self.data_key)
+
+    def _check_add(self, add: Add) -> None:
+        if not isinstance(add, Add):
+            raise TypeError(f"the adds of a transfer must be Add, not {type(add).__name__}")
+        if add.if_absent or add.if_seq is not None:
+            raise ValueError("the add of a transfer can have only min, max, if_exists and force")
+        if add.key in (self.key, self.record_key):
+            raise ValueError("the key of a transfer must differ from the keys of its adds")
+        if self.hold and add.key.endswith(HELD_SUFFIX.encode()):
+            raise ValueError(f"the key of a hold's add must not end in {HELD_SUFFIX}")
+        try:
+            add.key.decode()
+        except UnicodeError:
+            raise ValueError("the key of a transfer's add must be valid UTF-8") from None
+
+    def _check_amounts(self, adds: list[Add]) -> None:
+        action = self.hold.action if self.hold else None
+        total = sum(add.amount for add in adds)
+        if not action and len(adds) < 2:
+            raise ValueError("a transfer needs at least two adds")
+        if not action and total != 0:
+            raise ValueError(f"the amounts of a transfer must sum to 0, got {total}")
+        if action == "reserve" and total >= 0:
+            raise ValueError(f"the debit of a reservation must be negative, got {total}")
+        if action == "capture" and total <= 0:
+            raise ValueError(f"the adds of a capture must sum to a positive amount, got {total}")
+
+
+def _split_step(step: Step) -> tuple[HoldStep | None, list[Add]]:
+    match step:
+        case Transfer():
+            return None, list(step.adds)
+        case Reserve():
+            return HoldStep("reserve", _round_timeout(step.timeout)), [step.debit]
+        case Capture():
+            return HoldStep("capture"), list(step.adds)
+        case Void():
+            return HoldStep("void"), []
+    raise TypeError(f"expected a Transfer, Reserve, Capture or Void, not {type(step).__name__}")
+
+
+def _round_timeout(timeout: float | timedelta) -> int:
+    seconds = timeout.total_seconds() if isinstance(timeout, timedelta) else timeout
+    if not isinstance(seconds, int | float) or not 0 < seconds <= MAX_TIMEOUT:
+        raise ValueError(
+            f"timeout must be a positive number of seconds, up to 100 years, got {timeout!r}"
+        )
+    return math.ceil(seconds)
 
 
 def _encode_data(data: Any) -> bytes:
@@ -177,26 +331,11 @@ def _encode_data(data: Any) -> bytes:
     return replace_lone_surrogates(text.decode()).encode()
 
 
-def _check_adds(key: bytes, adds: list[Add]) -> None:
-    for add in adds:
-        if not isinstance(add, Add):
-            raise TypeError(f"the adds of a transfer must be Add, not {type(add).__name__}")
-        if add.if_absent or add.if_seq is not None:
-            raise ValueError("the add of a transfer can have only min, max and if_exists")
-        if add.key == key:
-            raise ValueError("the key of a transfer must differ from the keys of its adds")
-        try:
-            add.key.decode()
-        except UnicodeError:
-            raise ValueError("the key of a transfer's add must be valid UTF-8") from None
-
-
-def _check_balanced(adds: list[Add]) -> None:
-    total = sum(add.amount for add in adds)
-    if len(adds) < 2:
-        raise ValueError("a transfer needs at least two adds")
-    if total != 0:
-        raise ValueError(f"the amounts of a transfer must sum to 0, got {total}")
+def _encode_key(key: bytes) -> bytes:
+    try:
+        return b'"key":' + encode_json(key.decode())
+    except UnicodeError:
+        return b'"key_b64":"%b"' % b64encode(key)
 
 
 def _encode_hold(hold: HoldStep) -> bytes:
@@ -211,12 +350,14 @@ def _encode_add(add: Add) -> bytes:
         fields += b',"min":"%d"' % add.min
     if add.max is not None:
         fields += b',"max":"%d"' % add.max
-    return fields + (b',"if_exists":true}' if add.if_exists else b"}")
+    if add.if_exists:
+        fields += b',"if_exists":true'
+    return fields + (b',"force":true}' if add.force else b"}")
 
 
-def _sort_by_key(adds: Sequence[RecordedAdd]) -> list[RecordedAdd]:
+def _list_money(adds: Sequence[RecordedAdd]) -> list[tuple[str, int]]:
     """The sort is stable, so the adds to one key keep their order."""
-    return sorted(adds, key=lambda add: add.key)
+    return [(add.key, add.amount) for add in sorted(adds, key=lambda add: add.key)]
 
 
 def _parse(value: bytes | None) -> Any:

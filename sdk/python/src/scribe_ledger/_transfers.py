@@ -1,256 +1,317 @@
-"""Decides transfers in their order: see "Lists" in docs/reference/format/transfer.md.
+"""Sends transfers to the node that decides them, and verifies the results.
 
-A single call is a list of one. The numbers of the steps are those of that section.
+See "Lists in the clients" in docs/reference/format/transfer.md.
 """
 
 from collections.abc import Iterator, Sequence
+from functools import partial
+from typing import NamedTuple
 
-from ._encoding import decode_key, encode_key
+from ._attached import Attached
+from ._attempts import Attempts, decide
+from ._combiner import Combiner, ListSize
 from ._errors import (
-    AddRejectedError,
     ClosedError,
-    ConditionFailedError,
-    InconclusiveError,
+    HoldExceededError,
+    HoldNotFoundError,
     OutcomeUnknownError,
     ScribeError,
     ServerError,
-    UnavailableError,
-    VerificationError,
+    outcome_unknown,
     transfer_unknown,
+    unproven_write,
 )
-from ._list_wire import ListSize
-from ._operations import Add, Operation
 from ._outage import Outage
-from ._results import DeclineReason, Receipt, TransferResult
+from ._own_writes import Pending
+from ._results import Receipt, TransferResult
+from ._transfer_checks import TransferChecks
 from ._transfer_outcomes import Outcomes
-from ._transfer_parser import VOIDED
 from ._transfer_records import TransferRequest
-from ._write_lists import ListedBatch, WriteLists
+from ._transfer_wire import Decision, Results, encode_list, list_undecided, parse_results
+from ._unproven import is_missing_proof, repeat_until_proven
+from ._wire import Request, build_target
+from ._writes import Writes
 
 MAX_TRANSFERS = 10_000
 
-type _Round = dict[TransferRequest, ListedBatch]
-type _Declines = dict[TransferRequest, DeclineReason]
+_HOLD_ERRORS = {"hold_not_found": HoldNotFoundError, "hold_exceeded": HoldExceededError}
+
+
+class _Submission:
+    """A transfer in progress. It is settled once it has a result, or a claim to read."""
+
+    __slots__ = ("claim", "may_be_made", "request", "result", "write")
+
+    def __init__(self, request: TransferRequest, write: Pending) -> None:
+        self.request = request
+        self.write = write
+        self.may_be_made = False  # An attempt may have written the record.
+        self.claim: Decision | None = None  # that another call has decided the transfer
+        self.result: TransferResult | None = None
+
+    @property
+    def is_settled(self) -> bool:
+        return self.result is not None or self.claim is not None
+
+    def fail(self, error: Exception) -> None:
+        """Set the result "unknown". Its error is definite only if no attempt can have arrived."""
+        if self.may_be_made or isinstance(error, OutcomeUnknownError):
+            error = transfer_unknown(error)
+        elif isinstance(error, ServerError) and error.code in _HOLD_ERRORS:
+            error = _HOLD_ERRORS[error.code](str(error))
+        elif not isinstance(error, ScribeError):
+            raise error
+        self.result = TransferResult("unknown", error=error)
+
+
+class _Reply(NamedTuple):
+    """What a shared request has yielded for one call. Without an item, the request has failed."""
+
+    may_be_made: bool
+    item: Decision | ServerError | None = None
+    attached: Attached | None = None
 
 
 class Transfers:
-    """The transfers of one call. Each step handles all transfers of a round that reach it."""
+    """Only a verifying client has `checks`. Safe for concurrent use."""
 
-    def __init__(
-        self, outcomes: Outcomes, lists: WriteLists, requests: Sequence[TransferRequest]
-    ) -> None:
+    def __init__(self, writes: Writes, checks: TransferChecks | None, outcomes: Outcomes) -> None:
+        self._writes = writes
+        self._transport = writes.transport
+        self._checks = checks
         self._outcomes = outcomes
-        self._lists = lists
-        self._outage = Outage()
-        self._results: dict[TransferRequest, TransferResult] = {}
-        self._indexes: dict[TransferRequest, int] = {}  # in the list
-        self._by_key: dict[bytes, list[TransferRequest]] = {}  # a transfer and its repetitions
-        self._first_unknown: dict[bytes, int] = {}  # the index of such a transfer, by account
-        for index, request in enumerate(requests):
-            self._indexes[request] = index
-            self._by_key.setdefault(request.key, []).append(request)
+        # A slow key store delays a whole list, so calls that do not need it have their own lists.
+        self._plain = Combiner(self._transport, self._send_shared)
+        self._encrypted = Combiner(self._transport, self._send_shared)
 
-    async def run(self) -> list[TransferResult]:
-        """Return the result of each request. A failure is the result "unknown"."""
-        self._lists.check_open()
-        try:
-            await self._run_rounds()
-        except ClosedError as error:
-            # Raising this would hide that the call may have applied transfers.
-            unknown = TransferResult("unknown", error=transfer_unknown(error))
-            return [self._results.get(request, unknown) for request in self._indexes]
-        return [self._results[request] for request in self._indexes]
-
-    async def run_one(self) -> TransferResult:
-        """Return the result of the only request, or raise its error."""
-        [result] = await self.run()
+    async def run_one(self, request: TransferRequest) -> TransferResult:
+        """Return the result of a request, or raise its error."""
+        [result] = await self.run([request])
         if result.error:
             raise result.error
         return result
 
-    async def _run_rounds(self) -> None:
-        for batches in self._split():
-            await self._run_round(batches)
-        if len(self._results) < len(self._indexes):
-            repetitions = [request for request in self._indexes if request not in self._results]
-            await self._read_outcomes(repetitions)
+    async def run(self, requests: Sequence[TransferRequest]) -> list[TransferResult]:
+        """Return the result of each request. A failure is the result "unknown"."""
+        self._transport.check_open()
+        begin = partial(self._writes.begin_write, may_repeat=False)
+        submissions = [_Submission(request, begin(request.salt)) for request in requests]
 
-    def _split(self) -> Iterator[_Round]:
-        """Yield the rounds. A transfer that exceeds the limits of a list has its own."""
-        batches: _Round = {}
-        size = ListSize()
-        records: set[bytes] = set()
-        for request, *_ in self._by_key.values():
-            batch = self._lists.begin(
-                request.build_batch(VOIDED if request.is_early_void else None)
-            )
-            fits = size.can_add(len(batch.item), len(batch.ops))
-            # An add must not take the key under which a decline is yet to be recorded.
-            if batches and not (fits and records.isdisjoint(request.accounts)):
-                yield batches
-                batches, size, records = {}, ListSize(), set()
-            batches[request] = batch
-            size.add(len(batch.item), len(batch.ops))
-            records.update(request.keys)
-        if batches:
-            yield batches
-
-    async def _run_round(self, batches: _Round) -> None:
-        if with_subject := [request for request in batches if request.subject]:
-            await self._skip_recorded(with_subject)
-            batches = {r: batch for r, batch in batches.items() if r not in self._results}
-        await self._lists.send_once(list(batches.values()), self._outage)
-        if any(batch.rejection for batch in batches.values()):
-            await self._settle_rejections(batches)
-        recorded, declines = await self._finish_batches(batches)
-        if recorded:
-            await self._read_outcomes(recorded)
-        if declines:
-            await self._record_declines(declines)
-
-    async def _skip_recorded(self, requests: list[TransferRequest]) -> None:
-        """Step 1. A redelivery must not send erased data again."""
-        outcomes = await self._outcomes.read(requests, self._outage)
-        for request, found in outcomes.items():
-            if isinstance(found, ScribeError):
-                self._fail(request, found)
-            elif found:
-                self._set_result(request, found)
-
-    async def _settle_rejections(self, batches: _Round) -> None:
-        """Step 3. A rejection that does not settle its transfer leaves a new batch to send."""
-        justified = await self._lists.select_justified(list(batches.values()), self._outage)
-        unsettled: set[bytes] = set()  # accounts
-        for request, batch in batches.items():
-            rejection = batch.rejection
-            if rejection and batch in justified and rejection.account not in unsettled:
-                batch.result = rejection.error
-            if batch.result:
-                continue
-            unsettled.update(request.accounts)
-            if rejection:
-                batches[request] = self._lists.begin(batch.ops)
-
-    async def _finish_batches(self, batches: _Round) -> tuple[list[TransferRequest], _Declines]:
-        """Step 4. Return the transfers whose record exists, and those to decline."""
-        recorded = []
-        declines = {}
-        for request, batch in batches.items():
-            if not batch.result:
-                await self._lists.send_alone(batch, self._outage)
-            result = batch.result
-            assert result
-            if isinstance(result, Receipt):
-                self._accept_receipt(request, result)
-            elif _is_record_taken(result):
-                recorded.append(request)
-            elif not request.is_closing and (reason := _find_decline(result, batch.ops)):
-                declines[request] = reason
-            elif _may_be_applied(result):
-                self._fail(request, transfer_unknown(result))
+        try:
+            if len(submissions) == 1:
+                await self._run_single(submissions[0])
             else:
-                self._fail(request, result)
-        return recorded, declines
+                await self._run_list(submissions)
+        except ClosedError as error:
+            # Raising this would hide that the call may have applied transfers.
+            unknown = TransferResult("unknown", error=transfer_unknown(error))
+            return [submission.result or unknown for submission in submissions]
 
-    def _accept_receipt(self, request: TransferRequest, receipt: Receipt) -> None:
-        if receipt.repeated:
-            # No earlier request has had the batch's idempotency key.
-            cause = VerificationError("the adds of the transfer do not commit to this request")
-            self._fail(request, transfer_unknown(cause))
-            return
-        result = TransferResult("applied", receipt.seq, receipt.proven, receipt)
-        if request.is_early_void:
-            result = TransferResult("declined", receipt.seq, receipt.proven, reason=VOIDED)
-        self._results[request] = result
+        results = [submission.result for submission in submissions if submission.result]
+        assert len(results) == len(requests)
+        return results
 
-    async def _read_outcomes(self, requests: list[TransferRequest]) -> None:
-        """Step 5."""
-        outcomes = await self._outcomes.read(requests, self._outage)
-        for request, found in outcomes.items():
-            if isinstance(found, ScribeError):
-                self._fail(request, transfer_unknown(found))
-            elif found:
-                self._set_result(request, found)
+    async def _run_list(self, submissions: list[_Submission]) -> None:
+        outage = Outage()
+        undecided: set[str] = set()
+        for part in _split(submissions):
+            await self._send(part, outage, undecided)
+            await self._read_claims(part, outage)
+            for submission in part:
+                if submission.result and submission.result.error:
+                    undecided.update(list_undecided(submission.request))
+
+    async def _run_single(self, submission: _Submission) -> None:
+        """Share the request of concurrent calls, and continue alone if that settles nothing."""
+        request, outage = submission.request, Outage()
+        alone = partial(self._send, [submission], outage, None)
+        size = len(request.body), request.entries
+        if ListSize().can_add(*size):
+            combiner = self._encrypted if request.subject else self._plain
+            reply = await combiner.run(submission, alone, *size)
+            if not submission.is_settled:
+                # Without a reply, the shared request may still be in flight.
+                await self._accept_shared(submission, reply or _Reply(may_be_made=True), outage)
+
+        if not submission.is_settled:
+            await alone()
+        await self._read_claims([submission], outage)
+
+    async def _send_shared(self, submissions: list[_Submission]) -> list[_Reply]:
+        """Make one attempt. It changes no submission, whose caller may have continued alone."""
+        attempts = Attempts()
+        try:
+            body = encode_list([submission.request for submission in submissions])
+            request, attached = await self._build_request(body, attempts)
+            response = await self._transport.send_write_once(request)
+            results = parse_results(response, len(submissions))
+            if attached:
+                await attached.receive_list(results.answer, results.state)
+        except ScribeError:
+            return [_Reply(attempts.may_be_applied)] * len(submissions)
+        return [_Reply(_may_have_written(item), item, attached) for item in results.items]
+
+    async def _accept_shared(self, submission: _Submission, reply: _Reply, outage: Outage) -> None:
+        submission.may_be_made = reply.may_be_made
+        item = reply.item
+        if isinstance(item, Decision):
+            await self._accept(submission, item, reply.attached, outage)
+        elif item and item.status < 500 and item.code != "earlier_undecided":
+            # Any other problem may be temporary, or caused by the transfer of another call.
+            submission.fail(item)
+
+    async def _send(
+        self, submissions: list[_Submission], outage: Outage, undecided: set[str] | None
+    ) -> None:
+        """Settle the transfers of one request, with the client's retries, and extend undecided.
+
+        Without undecided, the only transfer is not sent as a list. Its problem is then that of the
+        request, so a temporary one is retried.
+        """
+        attempt = partial(self._attempt, submissions, outage, undecided)
+        was_sent = any(submission.may_be_made for submission in submissions)
+        try:
+            outage.check()
+            await repeat_until_proven(self._transport, attempt, may_be_applied=was_sent)
+        except ScribeError as error:
+            outage.stop(error)
+            for submission in submissions:
+                if not submission.is_settled:
+                    submission.fail(error)
+
+    async def _attempt(
+        self,
+        submissions: list[_Submission],
+        outage: Outage,
+        undecided: set[str] | None,
+        attempts: Attempts,
+    ) -> None:
+        """Send the unsettled transfers. Raise UnprovenWriteError if some still lack a proof."""
+        pending = [submission for submission in submissions if not submission.is_settled]
+        requests = [submission.request for submission in pending]
+        body = requests[0].body if undecided is None else encode_list(requests, undecided)
+        request, attached = await self._build_request(body, attempts)
+
+        try:
+            response = await self._transport.send(request)
+        finally:
+            for submission in pending:
+                submission.may_be_made |= attempts.may_be_applied
+
+        try:
+            results = parse_results(response, None if undecided is None else len(pending))
+        except ScribeError as error:
+            raise outcome_unknown(error, None) from error
+        if undecided is not None:
+            undecided.update(results.undecided)
+        await self._accept_results(pending, results, attached, outage)
+
+    async def _accept_results(
+        self,
+        submissions: list[_Submission],
+        results: Results,
+        attached: Attached | None,
+        outage: Outage,
+    ) -> None:
+        decided = []
+        for submission, item in zip(submissions, results.items, strict=True):
+            submission.may_be_made |= _may_have_written(item)
+            if isinstance(item, ServerError):
+                submission.fail(item)
             else:
-                # The record was deleted meanwhile, or the rejection was forged.
-                cause = InconclusiveError("the server has reported a record that does not exist")
-                self._fail(request, transfer_unknown(cause))
+                decided.append((submission, item))
 
-    async def _record_declines(self, declines: _Declines) -> None:
-        """Step 6."""
-        batches: _Round = {}
-        for request, reason in declines.items():
-            if self._follows_unknown(request, reason):
-                self._fail(request, _premature_decline(reason))
+        try:
+            if attached:
+                await attached.receive_list(results.answer, results.state)
+        except Exception as error:  # No failure after a result may look like a rejection.
+            if is_missing_proof(error):
+                raise unproven_write(error, None) from error
+            raise outcome_unknown(error, None) from error
+
+        missing = None
+        for submission, decision in decided:
+            if missing and decision.record is not None:
+                continue  # Each further proof would spend its own retries on the same cause.
+            missing = await self._accept(submission, decision, attached, outage) or missing
+        if missing:
+            raise unproven_write(missing, None)
+
+    async def _accept(
+        self, submission: _Submission, decision: Decision, attached: Attached | None, outage: Outage
+    ) -> Exception | None:
+        """Settle a transfer, or return the error of a proof that a resend may provide."""
+        request = submission.request
+        if not self._checks or not attached:
+            if decision.outcome == "conflict":
+                submission.claim = decision
             else:
-                batches[request] = self._lists.begin(request.build_batch(reason))
-        await self._lists.send_once(list(batches.values()), self._outage)
-        recorded = []
-        for request, batch in batches.items():
-            reason = declines[request]
-            if not batch.result and not self._follows_unknown(request, reason):
-                await self._lists.send_alone(batch, self._outage)
-            result = batch.result
-            if not result:
-                self._fail(request, _premature_decline(reason))
-            elif isinstance(result, Receipt):
-                declined = TransferResult("declined", result.seq, result.proven, reason=reason)
-                self._results[request] = declined
-            elif _is_record_taken(result):
-                recorded.append(request)
-            else:
-                self._fail(request, transfer_unknown(result))
-        await self._read_outcomes(recorded)
+                submission.result = _take_unverified(request, decision)
+            return None
 
-    def _follows_unknown(self, request: TransferRequest, reason: DeclineReason) -> bool:
-        """Report whether an earlier transfer with an add to the rejected account is unknown."""
-        index = self._indexes[request]
-        return self._first_unknown.get(encode_key(reason.key), index) < index
+        if decision.record is None:
+            submission.claim = decision
+            return None
 
-    def _fail(self, request: TransferRequest, error: ScribeError) -> None:
-        self._set_result(request, TransferResult("unknown", error=error))
-
-    def _set_result(self, request: TransferRequest, result: TransferResult) -> None:
-        """Set a result. If the first transfer of a key is unknown, so are its repetitions."""
-        self._results[request] = result
-        with_key = self._by_key[request.key]
-        if result.outcome != "unknown" or request is not with_key[0]:
-            return
-        for unknown in with_key:
-            self._results[unknown] = result
-            index = self._indexes[unknown]
-            for account in unknown.accounts:
-                self._first_unknown[account] = min(index, self._first_unknown.get(account, index))
-
-
-def _premature_decline(reason: DeclineReason) -> OutcomeUnknownError:
-    problem = f"an earlier transfer of the list may still change {reason.key!r:.200}"
-    return transfer_unknown(UnavailableError(problem))
-
-
-def _is_record_taken(error: ScribeError) -> bool:
-    """Report whether a batch was rejected because its first operation found a record."""
-    return isinstance(error, ConditionFailedError) and not error.op_index
-
-
-def _find_decline(error: ScribeError, ops: Sequence[Operation]) -> DeclineReason | None:
-    """Return the reason if the rejection of a batch declines its transfer."""
-    if not isinstance(error, AddRejectedError | ConditionFailedError):
+        try:
+            outage.check()
+            write = submission.write
+            submission.result = await self._checks.prove(request, write, decision, attached)
+        except Exception as error:  # No failure after a result may look like a rejection.
+            if is_missing_proof(error) and not outage.cause:
+                return error
+            if isinstance(error, ScribeError):
+                outage.observe(error)
+            submission.fail(error)
         return None
-    index = error.op_index or 0
-    if not 0 <= index < len(ops) or not isinstance(ops[index], Add):
-        return None
-    key = decode_key(ops[index].key)
-    if isinstance(error, ConditionFailedError):
-        return DeclineReason("key_not_found", key)
-    if error.code == "bound_violated":
-        return DeclineReason("bound_violated", key, error.balance)
-    if error.code == "integer_overflow":
-        return DeclineReason("integer_overflow", key, error.balance)
-    return None
+
+    async def _read_claims(self, submissions: list[_Submission], outage: Outage) -> None:
+        claimed = {s: (s.request, s.claim) for s in submissions if s.claim}
+        if not claimed:
+            return
+
+        results = await self._outcomes.read(list(claimed.values()), outage)
+        for submission, result in zip(claimed, results, strict=True):
+            submission.result = result
+
+    async def _build_request(
+        self, body: bytes, attempts: Attempts
+    ) -> tuple[Request, Attached | None]:
+        attached = self._writes.checks.attach() if self._writes.checks else None
+        params = await attached.request_versions() if attached else None
+        request = Request(
+            "POST",
+            build_target("/v1/transfers", params=params),
+            {"Content-Type": "application/json"},
+            body,
+            is_write=True,
+            is_proven=bool(attached),
+            attempts=attempts,
+        )
+        return request, attached
 
 
-def _may_be_applied(error: ScribeError) -> bool:
-    """The idempotency key is new, so a mismatch means that an altered attempt was applied."""
-    is_mismatch = isinstance(error, ServerError) and error.code == "idempotency_mismatch"
-    return is_mismatch or isinstance(error, OutcomeUnknownError)
+def _split(submissions: list[_Submission]) -> Iterator[list[_Submission]]:
+    """Yield the transfers of each request. One that exceeds the limits of a list has its own."""
+    part: list[_Submission] = []
+    size = ListSize()
+    for submission in submissions:
+        needed = len(submission.request.body), submission.request.entries
+        if part and not size.can_add(*needed):
+            yield part
+            part, size = [], ListSize()
+        part.append(submission)
+        size.add(*needed)
+    if part:
+        yield part
+
+
+def _may_have_written(item: Decision | ServerError) -> bool:
+    return isinstance(item, Decision) or decide(item).may_be_applied
+
+
+def _take_unverified(request: TransferRequest, decision: Decision) -> TransferResult:
+    if decision.outcome != "applied":
+        return TransferResult(decision.outcome, decision.seq, reason=decision.reason)
+    receipt = Receipt(decision.seq, decision.time, request.entries, balances=decision.balances)
+    return TransferResult("applied", decision.seq, receipt=receipt)

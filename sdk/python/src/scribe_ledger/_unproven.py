@@ -16,7 +16,6 @@ from ._errors import (
     VerificationError,
     unproven_write,
 )
-from ._results import Receipt
 from ._transport import RetryWindow, Transport
 
 
@@ -27,16 +26,15 @@ def is_missing_proof(error: BaseException | None) -> bool:
     return isinstance(error, CannotSignError | LinkError | UnavailableError | UnwitnessedError)
 
 
-async def repeat_until_proven(
-    transport: Transport,
-    send: Callable[[Attempts], Awaitable[Receipt]],
-    unproven: UnprovenWriteError | None = None,
-) -> Receipt:
+async def repeat_until_proven[T](
+    transport: Transport, send: Callable[[Attempts], Awaitable[T]], *, may_be_applied: bool = False
+) -> T:
     """Call `send` again while it raises UnprovenWriteError, until the call's time has passed.
 
-    `unproven` is that error of an earlier request with the write.
+    `may_be_applied` refers to an earlier request with the write.
     """
-    attempts = Attempts(may_be_applied=unproven is not None)
+    attempts = Attempts(may_be_applied=may_be_applied)
+    unproven = None
     window = RetryWindow(transport.io)
     while True:
         try:

@@ -14,7 +14,6 @@ from ._evidence_read import Comparison
 from ._evidence_request import EvidenceChecks
 from ._inclusion_prover import InclusionProver
 from ._key_prover import KeyProver
-from ._list_rejections import RejectionChecks
 from ._own_writes import OwnWrites
 from ._page_prover import PageProver
 from ._place_prover import PlaceProver
@@ -37,6 +36,7 @@ from ._state_prover import StateProver
 from ._statement import StatementChecks
 from ._subjects import Subjects
 from ._transfer_amounts import AmountChecks
+from ._transfer_checks import TransferChecks
 from ._transport import Transport
 from ._trust import Trust
 from ._write_checks import WriteChecks
@@ -93,7 +93,6 @@ class Verification:
         )
         self.statements = StatementChecks(answers, access)
         self.amounts = AmountChecks(transport, answers, places)
-        self.rejections = RejectionChecks(transport, places, keys, plain)
         comparison = Comparison(driver, answers)
         self.evidence = EvidenceChecks(trust, own, access, sizes, pages, comparison, max_age)
         appended = AppendedChecks(answers, plain, subjects)
@@ -111,3 +110,4 @@ class Verification:
             changes,
             attach,
         )
+        self.transfers = TransferChecks(self.writes, plain)

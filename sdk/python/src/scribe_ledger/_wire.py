@@ -163,30 +163,28 @@ def parse_entry(fields: dict[str, Any]) -> Entry | None:
     )
 
 
-def parse_problem(
-    status: int, headers: Mapping[str, str], text: str, *, is_listed: bool = False
-) -> ServerError:
-    """Return the error for a failed response, which may be a proxy's, or for a listed write."""
+def parse_problem(status: int, headers: Mapping[str, str], text: str) -> ServerError:
+    """Return the error for a failed response, which may be a proxy's."""
     try:
         is_problem = headers.get("Content-Type", "").startswith("application/problem+json")
         problem = dict(json.loads(text)) if is_problem else {"detail": text}
     except ValueError, TypeError, RecursionError:
         problem = {"detail": text}
 
-    is_untyped = not is_listed and not problem.get("type")
+    is_untyped = not problem.get("type")
     if 300 <= status < 400:
         problem = {"detail": "redirects are not followed; use the address of a node"}
     elif is_untyped:
         # An application's mock of the ledger often omits the type. It keeps its code, but only the
         # ledger can settle earlier attempts.
         problem |= {"rejections": None, "forgotten": None}
-    elif not is_listed and not str(problem.get("type")).startswith(_PROBLEM_TYPE_PREFIX):
+    elif not str(problem.get("type")).startswith(_PROBLEM_TYPE_PREFIX):
         # A gateway's code, even one that the ledger has too, says nothing about the write.
         parts = problem.get("code"), problem.get("detail") or problem.get("title")
         problem = {"detail": ": ".join(str(part) for part in parts if part)}
 
     error = parse_failure(problem | {"status": status})
-    error._is_line = is_listed
+    error._is_line = False
     error._is_untyped = is_untyped
     error.request_id = headers.get("X-Request-ID", "")
     tag = headers.get("ETag", "").removeprefix("W/").strip('"')  # A proxy may weaken it.
@@ -213,6 +211,7 @@ def parse_failure(fields: dict[str, Any]) -> ServerError:
         error._rejection_age = age / 1e6
     if isinstance(error, AddRejectedError):
         error.balance = parse_balance(str(fields.get("balance")).encode(errors="replace"))
+        error.key = _parse_problem_key(fields)
     if isinstance(error, RuleViolatedError):
         error.rule = str(fields.get("rule", ""))
         error.key = _parse_problem_key(fields)

@@ -9,7 +9,7 @@ from ._add_checks import check_opening, is_add_rejected, resolve_adds
 from ._answers import Answers
 from ._appended import Appended, AppendedChecks
 from ._attached import Attached
-from ._balances import Sum
+from ._balances import Sum, is_uncommitted
 from ._consistency import LINEARIZABLE, RECEIPT
 from ._credentials import Credentials
 from ._encoding import parse_time, to_micros
@@ -23,7 +23,7 @@ from ._errors import (
 )
 from ._inclusion_prover import InclusionProver
 from ._key_prover import KeyProver
-from ._operations import BALANCE_TYPE, Operation, PutOrRead, RangeCheck, has_condition
+from ._operations import Operation, RangeCheck, has_condition
 from ._own_writes import OwnWrites, Pending
 from ._place_prover import Place, PlaceProver
 from ._proof_choice import INCLUSION
@@ -38,8 +38,6 @@ from ._streams import Spool
 from ._trust import Trust
 from ._trust_trees import link_sizes
 from ._wire import parse_uint
-
-_UNCOMMITTED = BALANCE_TYPE.encode()
 
 
 class Claim(NamedTuple):
@@ -245,8 +243,6 @@ class WriteChecks:
         op = ops[index]
         if isinstance(rejection, AddRejectedError):
             return await self._is_add_justified(rejection, ops[: index + 1], since)
-        if isinstance(op, PutOrRead) and isinstance(rejection, ConditionFailedError):
-            return True
         if isinstance(op, RangeCheck):
             return await self._is_range_changed(op, rejection.seq)
         state = (await self._keys.prove_version(op.key, None, LINEARIZABLE)).record
@@ -353,7 +349,7 @@ def is_about_key(rejection: object) -> bool:
 
 def _has_uncommitted_add(writes: list[Operation], records: list[Record]) -> bool:
     for op, record in zip(writes, records, strict=True):
-        if record.content_type == _UNCOMMITTED and isinstance(op, Sum):
+        if isinstance(op, Sum) and is_uncommitted(record.content_type):
             return True
     return False
 

@@ -2,7 +2,7 @@
 
 import json
 import os
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import Any
@@ -19,7 +19,6 @@ from ._errors import (
     ScribeError,
     ServerError,
     UnavailableError,
-    UnprovenWriteError,
     VerificationError,
     outcome_unknown,
     server_error,
@@ -102,15 +101,8 @@ class Writes:
         self, op: Operation, call: Call, prove: bool, spool: Spool | None = None
     ) -> Receipt:
         """Send a put or a delete. A spool replaces the value."""
-        with self.calls.track(call):
-            await self._check_key(call)
-            prove = prove or self.proves_all
-            if prove:
-                await self.transport.clear_first_endpoint()
-
-            write = self.begin_write(call.key, may_repeat=not call.is_new_key)
-            send = partial(self._write, call, write, op, prove, spool)
-            return await repeat_until_proven(self.transport, send)
+        prove = prove or self.proves_all
+        return await self.run(call, partial(self._write, call, op, prove, spool), prove=prove)
 
     async def batch(
         self,
@@ -120,22 +112,28 @@ class Writes:
         prove: bool = False,
         position: str | None = None,
     ) -> Receipt:
+        prove = prove or self.proves_all
+        return await self.run(call, partial(self._batch, call, ops, prove, position), prove=prove)
+
+    async def run[T](
+        self, call: Call, send: Callable[[Pending, Attempts], Awaitable[T]], *, prove: bool
+    ) -> T:
+        """Make a write that has an idempotency key, and repeat it while its proof is missing."""
         with self.calls.track(call):
             await self._check_key(call)
-            prove = prove or self.proves_all
             if prove:
                 await self.transport.clear_first_endpoint()
 
             write = self.begin_write(call.key, may_repeat=not call.is_new_key)
-            return await self.send_batch(call, write, ops, prove=prove, position=position)
+            return await repeat_until_proven(self.transport, partial(send, write))
 
     async def _write(
         self,
         call: Call,
-        write: Pending,
         op: Operation,
         prove: bool,
         spool: Spool | None,
+        write: Pending,
         attempts: Attempts,
     ) -> Receipt:
         # A server or proxy that ignored the header would store plaintext, but not on this route.
@@ -158,7 +156,7 @@ class Writes:
             request.headers["If-Match"] = "*"
         if op.if_absent:
             request.headers["If-None-Match"] = "*"
-        self._identify(request, call)
+        self.identify(request, call)
         request.is_proven = prove or bool(op.subject)
         response = await self._send(request, call, write, [op])
         try:
@@ -182,31 +180,15 @@ class Writes:
                 receipt = Receipt(claim.seq, claim.time, proof=claim.proof)
             return _mark_replay(receipt, response)
         except Exception as error:  # No failure after a receipt may look like a rejection.
-            raise self._unproven(write, error, prove) from error
-
-    async def send_batch(
-        self,
-        call: Call,
-        write: Pending,
-        ops: Sequence[Operation],
-        *,
-        prove: bool,
-        position: str | None = None,
-        retries_stores: bool = True,
-        unproven: UnprovenWriteError | None = None,
-    ) -> Receipt:
-        """Like `batch`, but the caller accounts for the earlier attempts of the write."""
-        send = partial(self._batch, call, write, ops, prove, position, retries_stores)
-        return await repeat_until_proven(self.transport, send, unproven)
+            raise self.convert_failed_check(write, error, prove=prove) from error
 
     async def _batch(
         self,
         call: Call,
-        write: Pending,
         ops: Sequence[Operation],
         prove: bool,
         position: str | None,
-        retries_stores: bool,
+        write: Pending,
         attempts: Attempts,
     ) -> Receipt:
         headers = (
@@ -215,14 +197,14 @@ class Writes:
         attached = self.checks and self.checks.attach()
         params = await attached.request(ops, prove, "entries") if attached else None
         target = build_target("/v1/batch", params=params)
-        request = Request("POST", target, headers, encode_batch(ops), retries_stores=retries_stores)
-        self._identify(request, call)
+        request = Request("POST", target, headers, encode_batch(ops))
+        self.identify(request, call)
         request.attempts = attempts
         request.is_write = any(op.kind != "check" for op in ops)
         request.is_proven = prove or any(op.subject for op in ops)
         response = await self._send(request, call, write, ops)
         try:
-            receipt, fields = parse_batch_receipt(response.body, ops)
+            receipt, fields = _parse_batch_receipt(response.body, ops)
             if self.checks and attached:
                 await attached.receive(fields)
                 receipt = await self.checks.check_batch(write, ops, receipt, attached, prove=prove)
@@ -230,7 +212,7 @@ class Writes:
         except Exception as error:  # No failure after a receipt may look like a rejection.
             if not request.is_write:
                 raise
-            raise self._unproven(write, error, prove) from error
+            raise self.convert_failed_check(write, error, prove=prove) from error
 
     async def find_outcome(self, idempotency_key: str) -> Receipt | None:
         """Look up what a write appended. No proof covers the response."""
@@ -244,10 +226,11 @@ class Writes:
         with parsing("outcome"):
             fields = json.loads(response.body)
             seq, count = parse_uint(fields["first_seq"]), parse_uint(fields["count"])
-            time, balances = parse_time(fields["time"]), _parse_balances(fields)
+            time, balances = parse_time(fields["time"]), parse_balances(fields.get("balances", []))
             return Receipt(seq, time, count, repeated=True, balances=balances, replayed=True)
 
-    def _identify(self, request: Request, call: Call) -> None:
+    def identify(self, request: Request, call: Call) -> None:
+        """Make a request a write with the idempotency key of a call."""
         # The ledger needs a generated key only while the retries last, but a caller may finish a
         # transaction later.
         if call.is_new_key and not call.is_transaction:
@@ -269,7 +252,7 @@ class Writes:
             try:
                 return await call.send(self.transport, request)
             except ServerError as error:
-                name_rejected_add(error, ops)
+                _name_rejected_add(error, ops)
                 if not self.checks:
                     raise
                 rejection = error
@@ -287,7 +270,9 @@ class Writes:
                 raise self._unknown(write, error) from error
             since = self.checks.own.known_size
 
-    def _unproven(self, write: Pending, cause: Exception, prove: bool) -> OutcomeUnknownError:
+    def convert_failed_check(
+        self, write: Pending, cause: Exception, *, prove: bool
+    ) -> OutcomeUnknownError:
         """Return the error of a write whose receipt has arrived, but is not accepted."""
         if not prove or not self.checks or not is_missing_proof(cause):
             return self._unknown(write, cause)
@@ -317,14 +302,14 @@ def _mark_replay(receipt: Receipt, response: Response) -> Receipt:
     return replace(receipt, replayed=True) if is_replay else receipt
 
 
-def name_rejected_add(error: ServerError, ops: Sequence[Operation]) -> None:
+def _name_rejected_add(error: ServerError, ops: Sequence[Operation]) -> None:
     """Set the key of an AddRejectedError, which the response identifies only by its index."""
     index = error.op_index or 0
     if isinstance(error, AddRejectedError) and 0 <= index < len(ops):
         error.key = decode_key(ops[index].key)
 
 
-def parse_batch_receipt(
+def _parse_batch_receipt(
     document: bytes, ops: Sequence[Operation]
 ) -> tuple[Receipt, dict[str, Any]]:
     """Return the receipt of a batch, and all fields of its document."""
@@ -339,14 +324,13 @@ def _to_receipt(fields: dict[str, Any], count: int, adds: int) -> Receipt:
         raise ValueError(f"it does not count {count} writes")
     if count == 0:
         return Receipt(parse_uint(fields["tree_size"]), None, 0)
-    if len(balances := _parse_balances(fields)) != adds:
+    if len(balances := parse_balances(fields.get("balances", []))) != adds:
         raise ValueError(f"it does not have {adds} balances")
     seq, time = parse_uint(fields["first_seq"]), parse_time(fields["time"])
     return Receipt(seq, time, count, balances=balances)
 
 
-def _parse_balances(fields: dict[str, Any]) -> tuple[int, ...]:
-    texts = fields.get("balances", [])
+def parse_balances(texts: list[str]) -> tuple[int, ...]:
     balances = tuple(int(text[:MAX_BALANCE_BYTES]) for text in texts)
     if list(map(str, balances)) != texts:
         raise ValueError("a balance is not a decimal integer")

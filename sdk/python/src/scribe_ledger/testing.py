@@ -57,7 +57,8 @@ def run_node(
     SCRIBE_ variables are not.
 
     Args:
-        rules: The account rules of a book, as a file or a dict, or a list of those.
+        rules: The account rules of a book, as a file or a dict, or a list of those. The node
+            decides each book.
         access_keys: Protects the ledger. It maps each name to the other fields of a request to
             POST /v1/admin/keys, such as {"role": "writer"}. An access key "admin" is added last.
         erasure: Gives the node a master key, so that it accepts subjects. It has no effect if the
@@ -119,7 +120,7 @@ def _set_rules(node: Node, rules: _Book | Sequence[_Book]) -> None:
             if isinstance(book, Mapping)
             else Path(book).read_bytes()
         )
-        _send(node, "PUT", "/v1/accounts", body, node.access_keys.get("admin"))
+        _send(node, "PUT", "/v1/accounts?new_book=node", body, node.access_keys.get("admin"))
 
 
 def _send(node: Node, method: str, path: str, body: bytes, admin: str | None) -> httpx.Response:
