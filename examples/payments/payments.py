@@ -22,6 +22,8 @@ class DeclinedError(Exception):
     def __str__(self) -> str:
         if self.reason.code == "integer_overflow":
             return f"{self.reason.key} would overflow"
+        if self.reason.code in ("account_frozen", "account_closed"):
+            return f"{self.reason.key} is {self.reason.code.removeprefix('account_')}"
         return f"{self.reason.key} has only {self.reason.balance} cents"
 
 
@@ -43,8 +45,7 @@ def pay(ledger: Client, payment_id: str, payer: str, payee: str, cents: int) -> 
     """
     if cents <= 0:
         raise ValueError(f"the amount must be positive, got {cents}")
-    least = None if payer == "bank" else 0  # The rules reject a debit without its minimum.
-    debit = Add(f"balances/{payer}/eur", -cents, min=least, if_exists=True)
+    debit = Add(f"balances/{payer}/eur", -cents, if_exists=True)
     credit = Add(f"balances/{payee}/eur", cents, if_exists=True)
     result = ledger.transfer(f"payments/{payment_id}", [debit, credit])
     if result.reason and result.reason.code == "key_not_found":

@@ -37,11 +37,11 @@ def account(name: str, currency: str = "eur") -> str:
 
 
 def move(source: str, target: str, cents: int) -> list[Add]:
-    """Return the adds that move an amount without overdrawing its source."""
+    """Return the adds that move an amount. The rules keep its source from being overdrawn."""
     if cents <= 0:
         # A negative amount would take money from the target.
         raise ValueError(f"the amount must be positive, got {cents}")
-    return [Add(source, -cents, min=0), Add(target, cents, if_exists=True)]
+    return [Add(source, -cents), Add(target, cents, if_exists=True)]
 
 
 def pay_all(ledger: Client, payments: Iterable[Payment]) -> list[TransferResult]:
@@ -88,7 +88,7 @@ def purchase(ledger: Client, order: Payment) -> TransferResult:
 
 def reserve(ledger: Client, order: Payment) -> TransferResult:
     """Hold the amount of an order for a week, so that the payer cannot spend it."""
-    debit = Add(account(order.payer), -order.cents, min=0)
+    debit = Add(account(order.payer), -order.cents)
     return ledger.reserve(order_key(order), debit, timedelta(days=7))
 
 
@@ -107,7 +107,7 @@ def refund(ledger: Client, refund_id: str, order: Payment, cents: int) -> Transf
     """Return a part of an applied purchase or capture. More than its rest is declined."""
     refundable, offset = get_counters(order)
     adds = [
-        Add(refundable, -cents, min=0),
+        Add(refundable, -cents),
         Add(offset, cents),
         *move(account(order.payee), account(order.payer), cents),
     ]

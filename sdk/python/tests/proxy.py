@@ -65,7 +65,7 @@ class Proxy:
                     self.end_headers()
                     self.wfile.write(reply.body)
 
-            do_PUT = do_POST = do_DELETE = do_GET  # noqa: N815
+            do_PUT = do_PATCH = do_POST = do_DELETE = do_GET  # noqa: N815
 
         self._server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
         self.url = f"http://127.0.0.1:{self._server.server_port}"

@@ -5,7 +5,7 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from test_transfers import BATCH, LIST, on_path, outcomes
+from test_transfers import TRANSFERS, on_path, outcomes
 
 from proxy import Call, Proxy, Reply
 from scribe_ledger import Add, AddRejectedError, AsyncClient, Client, TransferResult, _combiner
@@ -13,6 +13,7 @@ from scribe_ledger._shared_read import SharedRead
 from scribe_ledger.testing import Node
 
 NEVER = 120  # seconds
+ALONE, LIST = "alone", "list"
 
 
 @pytest.fixture(autouse=True)
@@ -23,16 +24,18 @@ def _without_time_limits(monkeypatch: pytest.MonkeyPatch, proxy: Proxy) -> None:
 
 
 class Gate:
-    """Holds back the responses to the requests for a path."""
+    """Holds back the responses to the requests of a kind."""
 
-    def __init__(self, proxy: Proxy, path: str) -> None:
+    def __init__(self, proxy: Proxy, kind: str) -> None:
+        self._kind = kind
         self.reached, self.opened = threading.Event(), threading.Event()
-        proxy.handle = on_path(path, self._handle)
+        proxy.handle = on_path(TRANSFERS, self._handle)
 
     def _handle(self, call: Call) -> Reply:
         reply = call.forward()
-        self.reached.set()
-        self.opened.wait(NEVER)
+        if get_kind(call) == self._kind:
+            self.reached.set()
+            self.opened.wait(NEVER)
         return reply
 
 
@@ -45,8 +48,11 @@ def start(client: AsyncClient, prefix: str, count: int) -> list[asyncio.Task[Tra
 
 
 def list_writes(proxy: Proxy) -> list[str]:
-    paths = (call.target.partition("?")[0] for call in proxy.calls)
-    return [path for path in paths if path in (BATCH, LIST)]
+    return [get_kind(call) for call in proxy.calls if call.target.startswith(TRANSFERS)]
+
+
+def get_kind(call: Call) -> str:
+    return LIST if call.body.startswith(b'{"transfers"') else ALONE
 
 
 @pytest.mark.parametrize("signed", [False, True])
@@ -61,7 +67,7 @@ def test_tasks_share_requests(node: Node, proxy: Proxy, prefix: str, signed: boo
                 assert len(proxy.calls) < 40
             proxy.calls.clear()
             await c.transfer(*order(f"{prefix}lone/", 1))
-            assert list_writes(proxy) == [BATCH]
+            assert list_writes(proxy) == [ALONE]
 
     asyncio.run(main())
 
@@ -84,7 +90,26 @@ def test_each_task_has_its_cancellation_and_error(node: Node, proxy: Proxy, pref
             with pytest.raises(AddRejectedError):
                 await invalid
             assert [entry.key[-1] async for entry in client.range(f"{prefix}t/")] == list("023")
-            assert list_writes(proxy) == [BATCH, LIST]
+            assert list_writes(proxy) == [ALONE, LIST]
+
+    asyncio.run(main())
+
+
+def test_a_failure_does_not_affect_another_call(node: Node, proxy: Proxy, prefix: str) -> None:
+    async def main() -> None:
+        async with AsyncClient(proxy.url, verify=node.verifier_key) as client:
+            await client.put(f"{prefix}text", "x")
+            poor = [Add(f"{prefix}ann", -1000, min=0), Add(f"{prefix}shop", 1000)]
+            _, invalid, declined = await asyncio.gather(
+                client.transfer(*order(prefix, "lone")),
+                client.transfer(*order(prefix, "invalid", "text")),
+                client.transfer(f"{prefix}t/poor", poor),
+                return_exceptions=True,
+            )
+            assert isinstance(invalid, AddRejectedError)
+            assert isinstance(declined, TransferResult)
+            assert declined.outcome == "declined"
+            assert list_writes(proxy) == [ALONE, LIST, ALONE]
 
     asyncio.run(main())
 
@@ -109,7 +134,7 @@ def test_a_thread_overtakes_a_stalled_call(
     node: Node, proxy: Proxy, prefix: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(_combiner, "_MAX_QUEUE_WAIT", 0.01)
-    gate = Gate(proxy, BATCH)
+    gate = Gate(proxy, ALONE)
     with Client(proxy.url, verify=node.verifier_key) as client, ThreadPoolExecutor() as pool:
         stalled = pool.submit(client.transfer, *order(prefix, 1))
         gate.reached.wait(NEVER)
@@ -120,16 +145,16 @@ def test_a_thread_overtakes_a_stalled_call(
 
 
 def test_threads_share_a_request(node: Node, proxy: Proxy, prefix: str) -> None:
-    gate = Gate(proxy, BATCH)
+    gate = Gate(proxy, ALONE)
     with Client(proxy.url, verify=node.verifier_key) as client, ThreadPoolExecutor(8) as pool:
         calls = [pool.submit(client.transfer, *order(prefix, i)) for i in range(8)]
-        combiner = client._core._lists._plain
+        combiner = client._core._transfers._plain
         while not combiner._last or len(combiner._last.items) < 7:
             assert not any(call.done() for call in calls)
             gate.opened.wait(0.001)
         gate.opened.set()
         assert outcomes([call.result() for call in calls]) == ["applied"] * 8
-    assert list_writes(proxy) == [BATCH, LIST]
+    assert list_writes(proxy) == [ALONE, LIST]
 
 
 @pytest.mark.parametrize("is_read", [True, False])

@@ -173,7 +173,7 @@ def test_shared_request_outlasts_the_deadline_of_one_call(
             assert hurried.cancel()
 
     asyncio.run(main())
-    assert "/v1/stream" in [call.target for call in proxy.calls]
+    assert any(call.body.startswith(b'{"transfers"') for call in proxy.calls)
 
 
 def test_wait_for_a_connection(silent: socket.socket, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -8,18 +8,30 @@ from dataclasses import replace
 from datetime import timedelta
 from functools import partial
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
+import httpx
 import pytest
+from test_transfers import TRANSFERS, alter_requests, assert_forged, outcomes, to_adds
 
 import scribe_ledger as scribe
 from driver_support import result_of
-from proxy import Call, Proxy, Reply
-from scribe_ledger import Add, AsyncClient, Client, HoldStep, Put, RuleViolatedError, Transfer
+from proxy import Proxy
+from scribe_ledger import (
+    Add,
+    AsyncClient,
+    Capture,
+    Client,
+    HoldStep,
+    Reserve,
+    RuleViolatedError,
+    Transfer,
+    Void,
+)
 from scribe_ledger.testing import Node, run_node
 
 VECTORS = (Path(__file__).parents[2] / "testdata/holds.json").read_text("utf-8")
-RECORD_TYPE = "application/json;kind=transfer"
 
 
 @pytest.fixture(scope="module")
@@ -51,31 +63,25 @@ def order(ledger: Client) -> Order:
     return Order(ledger)
 
 
-def to_adds(listed: list[dict[str, str]]) -> list[Add]:
-    def to_add(fields: dict[str, str]) -> Add:
-        least, most = (int(fields[name]) if name in fields else None for name in ("min", "max"))
-        return Add(fields["key"], int(fields["amount"]), min=least, max=most)
+async def expire(url: str, key: str, want: str) -> str:
+    """Expire a hold like `scribe holds expire`, and wait for its deadline if that is wanted."""
+    body = {"key": key, "hold": {"action": "expire"}}
+    async with httpx.AsyncClient(trust_env=False) as http:
+        while True:
+            fields = (await http.post(f"{url}/v1/transfers", json=body)).json()
+            if fields.get("code") != "hold_not_due" or want != "applied":
+                break
+            await asyncio.sleep(0.1)
 
-    return [to_add(fields) for fields in listed]
-
-
-async def expire(client: Any, key: str, adds: list[dict[str, str]]) -> str:
-    record = {"outcome": "applied", "hold": {"action": "void"}, "adds": adds}
-    value = json.dumps(record | {"data": {"expired": True}, "salt": uuid.uuid4().hex})
-    put = Put(f"{key}+close", value, content_type=RECORD_TYPE, if_absent=True)
-    try:
-        await result_of(client.batch([put, *to_adds(adds)]))
-    except RuleViolatedError, scribe.ConditionFailedError:
-        return "rejected"
-    return "applied"
+    if "reason" in fields:
+        return f"declined:{fields['reason']['code']}"
+    return str(fields.get("outcome") or fields["code"])
 
 
 async def run_step(client: Any, key: str, call: dict[str, Any]) -> str:
     adds = to_adds(call.get("adds", []))
     try:
         match call["action"]:
-            case "expire":
-                return await expire(client, key, call["adds"])
             case "reserve":
                 result = await result_of(client.reserve(key, adds[0], call["timeout"]))
             case "capture":
@@ -90,26 +96,29 @@ async def run_step(client: Any, key: str, call: dict[str, Any]) -> str:
         return error.code
 
     assert bool(result.proven) == bool(client.pin)
-    assert not result.amounts_unproven
+    assert not result.amounts_unproven or "max" in call["adds"][0]
     return f"declined:{result.reason.code}" if result.reason else str(result.outcome)
 
 
-async def run_order(client: Any, steps: list[Any]) -> None:
+async def run_order(url: str, client: Any, steps: list[Any]) -> None:
     vectors = json.loads(VECTORS.replace("{n}", uuid.uuid4().hex))
     key = vectors["key"]
     await result_of(client.transfer(f"{key}/opening", to_adds(vectors["opening"])))
 
     seen = []
-    for name, _, _ in steps:
-        result = await run_step(client, key, vectors["calls"][name])
+    for name, want, _ in steps:
+        if name == "expire":
+            result = await expire(url, key, want)
+        else:
+            result = await run_step(client, key, vectors["calls"][name])
         entries = await result_of(client.get_many(vectors["balances"]))
         seen.append([name, result, [entry.json() if entry else 0 for entry in entries]])
     assert seen == steps
 
 
-def test_vectors(ledger: Client) -> None:
+def test_vectors(node: Node, ledger: Client) -> None:
     for steps in json.loads(VECTORS)["orders"]:
-        asyncio.run(run_order(ledger, steps))
+        asyncio.run(run_order(node.url, ledger, steps))
 
 
 @pytest.mark.parametrize("verifies", [False, True])
@@ -117,43 +126,93 @@ def test_vectors_in_concurrent_tasks(node: Node, verifies: bool) -> None:
     async def main() -> None:
         async with AsyncClient(node.url, verify=node.verifier_key if verifies else None) as client:
             orders = json.loads(VECTORS)["orders"]
-            await asyncio.gather(*(run_order(client, steps) for steps in orders))
+            await asyncio.gather(*(run_order(node.url, client, steps) for steps in orders))
 
     asyncio.run(main())
 
 
+@pytest.mark.parametrize("signed", [False, True])
+def test_each_step_takes_one_request(node: Node, order: Order, signed: bool) -> None:
+    with (
+        Proxy(node.url) as proxy,
+        Client(proxy.url, verify=node.verifier_key, signed_answers=signed) as client,
+    ):
+        client.void(f"{order.key}/first")  # The client checks its endpoint once.
+        proxy.calls.clear()
+        results = [
+            client.reserve(order.key, order.debit, 60),
+            client.reserve(f"{order.key}/2", order.debit, 60),
+            client.reserve(f"{order.key}/3", order.debit, 60),
+            client.capture(order.key, order.payments, data=1, subject="ann"),
+            client.void(f"{order.key}/2"),
+            client.void(f"{order.key}/4"),
+        ]
+    assert outcomes(results) == ["applied", "applied", "declined"] + ["applied"] * 2 + ["declined"]
+    assert [call.target.partition("?")[0] for call in proxy.calls] == [TRANSFERS] * 6
+
+
+@pytest.mark.parametrize("verifies", [False, True])
+def test_a_list_mixes_transfers_and_holds(node: Node, order: Order, verifies: bool) -> None:
+    other = f"{order.key}/2"
+    steps: list[Transfer | Reserve | Capture | Void] = [
+        Capture(f"{order.key}/none", order.payments),
+        Reserve(order.key, order.debit, 60),
+        Reserve(other, order.debit, timedelta(days=1), data=1, subject="ann"),
+        Capture(order.key, order.payments),
+        Void(other, data={"why": "late"}),
+        Transfer(f"{order.key}/rest", [Add(order.ann, -70), Add(order.shop, 70)]),
+        Void(order.key),
+        Void(other),
+    ]
+    with Client(node.url, verify=node.verifier_key if verifies else None) as client:
+        results = client.transfer_many(steps)
+        void = client.get(f"{other}+close")
+
+    assert outcomes(results) == ["unknown", *["applied"] * 5, "conflict", "applied_before"]
+    assert isinstance(results[0].error, scribe.HoldNotFoundError)
+    assert results[3].receipt
+    assert (results[3].receipt.count, results[3].receipt.balances) == (4, (50, 20, 30))
+    assert results[6].existing
+    assert results[6].existing.key == f"{order.key}+close"
+    assert void
+    record = scribe.parse_transfer_record(void)
+    assert record
+    assert record.data == {"why": "late"}
+
+
 @pytest.mark.parametrize(
-    ("is_reserved", "first", "second", "want"),
+    ("action", "old", "new"),
     [
-        (False, "reserve", "void", "applied"),
-        (False, "void", "void", "declined"),
-        (True, "capture", "void", "conflict"),
-        (True, "void", "capture", "conflict"),
-        (True, "capture", "capture", "applied_before"),
+        ("reserve", b'"60"', b'"61"'),
+        ("capture", b'"30"', b'"31"'),
+        ("capture", b'shop"', b'eve"'),
+        ("void", b'"data":1', b'"data":2'),
     ],
 )
-def test_another_call_comes_between_the_read_and_the_write(
-    node: Node, ledger: Client, is_reserved: bool, first: str, second: str, want: str
+def test_an_altered_step_has_no_outcome(
+    node: Node, ledger: Client, order: Order, action: str, old: bytes, new: bytes
 ) -> None:
-    order = Order(ledger)
-    arguments: dict[str, Any] = {
-        "reserve": (order.debit, 60),
-        "capture": [order.payments],
-        "void": (),
+    steps: dict[str, Reserve | Capture | Void] = {
+        "reserve": Reserve(f"{order.key}/2", order.debit, 60),
+        "capture": Capture(order.key, order.payments),
+        "void": Void(order.key, data=1),
     }
-    if is_reserved:
-        ledger.reserve(order.key, order.debit, 60)
+    ledger.reserve(order.key, order.debit, 60)
+    with Proxy(node.url) as proxy, Client(proxy.url, verify=node.verifier_key) as client:
+        proxy.handle = alter_requests(old, new)
+        assert_forged(*client.transfer_many([steps[action]]))
 
-    def overtake(call: Call) -> Reply:
-        if call.target.startswith("/v1/batch"):
-            getattr(ledger, first)(order.key, *arguments[first])
-        return call.forward()
 
-    with Proxy(node.url) as proxy, Client(proxy.url, verify=node.verifier_key) as slow:
-        proxy.handle = overtake
-        assert getattr(slow, second)(order.key, *arguments[second]).outcome == want
-    held = ledger.get(f"{order.ann}+held")
-    assert not held or held.json() == 0
+def test_a_rejected_capture_names_its_add(ledger: Client, order: Order) -> None:
+    ledger.reserve(order.key, order.debit, 60)
+    with pytest.raises(scribe.ConditionFailedError):
+        ledger.capture(order.key, [Add(order.shop, 1, if_exists=True)])
+
+    ledger.add(order.shop, 0)
+    ledger.close_account(order.shop)
+    with pytest.raises(scribe.AddRejectedError) as caught:
+        ledger.capture(order.key, order.payments)
+    assert (caught.value.code, caught.value.key) == ("account_closed", order.shop)
 
 
 def test_records_and_statements_name_the_step(ledger: Client, order: Order) -> None:
@@ -210,7 +269,14 @@ def test_holds_need_a_book(ledger: Client) -> None:
     assert not list(ledger.range("x/"))
 
 
-def test_a_broken_rule_is_a_definite_rejection(ledger: Client, order: Order) -> None:
+def test_a_broken_rule_is_a_definite_rejection(node: Node, ledger: Client) -> None:
+    # A book that is declared without decided_by needs the minimum in each request.
+    lines = [{"prefix": "old/wallets/", "unit": "EUR", "min": "0"}]
+    rules = {"records": "old/transfers/", "accounts": lines}
+    ledger.add("old/wallets/ann", 2)
+    httpx.put(f"{node.url}/v1/accounts", json=rules, trust_env=False).raise_for_status()
+    order = SimpleNamespace(key="old/transfers/1", ann="old/wallets/ann", shop="old/wallets/shop")
+
     def describe(error: object) -> tuple[str, str]:
         assert isinstance(error, RuleViolatedError)
         return error.rule, error.key
@@ -226,6 +292,10 @@ def test_a_broken_rule_is_a_definite_rejection(ledger: Client, order: Order) -> 
     assert describe(broken.error) == ("minimum", order.ann)
     assert valid.outcome == "applied"
     assert ledger.transfer(order.key, bounded).outcome == "applied"
+    assert ledger.transfer(f"{order.key}/3", bounded).outcome == "declined"
+    with pytest.raises(RuleViolatedError) as caught:
+        ledger.freeze_account(order.ann)
+    assert caught.value.rule == "decided_by"
 
     with pytest.raises(RuleViolatedError) as caught:
         ledger.put(b"wallets/\xff", "1")

@@ -77,10 +77,10 @@ reread = client._core._trust.reread
 finish(*fork_during(_given_keys.GivenKeys, "reread", reread, reread))
 """,
     "a transfer is in flight": """
-from scribe_ledger import Add, _combiner, _writes
+from scribe_ledger import Add, _combiner, _transfers
 _combiner._MAX_QUEUE_WAIT = 120
 def pay(): client.transfer(os.urandom(8).hex(), [Add("forks/a", -1), Add("forks/b", 1)])
-finish(*fork_during(_writes, "parse_batch_receipt", pay, pay))
+finish(*fork_during(_transfers, "parse_results", pay, pay))
 """,
     "a stream is being filled": """
 def chunks():

@@ -14,7 +14,7 @@ from opentelemetry.instrumentation.httpx import HTTPXClientInstrumentor
 from opentelemetry.sdk.trace import TracerProvider
 from opentelemetry.sdk.trace.export import SimpleSpanProcessor
 from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanExporter
-from test_transfers import BATCH, LIST, outcomes
+from test_transfers import TRANSFERS, outcomes
 
 from proxy import Call, Proxy, Reply
 from scribe_ledger import Add, AsyncClient, Client, TransferResult
@@ -92,7 +92,7 @@ class Payments:
                 "key": f"{self._prefix}payment-{number:03}",
                 "adds": [debit, Add(f"{self._prefix}shop", 1)],
                 "data": number,
-                # Transfers with a subject have their own lists, and read their record first.
+                # Transfers with a subject have their own lists.
                 "subject": self._prefix.rstrip("/") if number % 2 else None,
             }
 
@@ -103,7 +103,7 @@ def find_named_payments(call: Call) -> set[int]:
 
 
 def is_write(call: Call) -> bool:
-    return call.target.startswith((BATCH, LIST))
+    return call.target.startswith(TRANSFERS)
 
 
 @pytest.mark.parametrize("callers", ["threads", "tasks"])

@@ -6,14 +6,32 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from test_transfers import Wallet, admin, alter_batches, node, on_path, outcomes, verified, wallet
+from test_transfers import (
+    Wallet,
+    admin,
+    node,
+    on_path,
+    outcomes,
+    to_adds,
+    verified,
+    wallet,
+)
 
-from proxy import Call, problem
-from scribe_ledger import Add, OutcomeUnknownError, Put, Transfer, VerificationError
+from proxy import problem
+from scribe_ledger import (
+    Add,
+    Operation,
+    OutcomeUnknownError,
+    Put,
+    RecordedAdd,
+    Transfer,
+    VerificationError,
+)
 from scribe_ledger._balances import parse_balance
 from scribe_ledger._place_prover import Place
 from scribe_ledger._proofs.record import PUT, Record
 from scribe_ledger._transfer_amounts import Amounts, Balance
+from scribe_ledger._transfer_records import TransferRequest
 
 __all__ = ["admin", "node", "wallet"]  # fixtures
 
@@ -44,7 +62,11 @@ def provide_previous(amounts: Amounts, values: dict[bytes, bytes | None]) -> Non
 def test_vectors(vector: dict[str, Any]) -> None:
     stored = json.dumps({"outcome": "applied", "adds": vector["adds"], "salt": "0" * 32}).encode()
     record = to_record(0, vector | {"key": "t", "content_type": RECORD_TYPE}, stored)
-    amounts, entries = Amounts(record.to_entry(stored, None)), {}
+    requested = [
+        RecordedAdd(add.key.decode(), add.amount, add.min, add.max)
+        for add in to_adds(vector.get("requested", vector["adds"]))
+    ]
+    amounts, entries = Amounts(record.to_entry(stored, None), requested), {}
     previous: dict[bytes, bytes | None] = {}
     for seq, fields in enumerate(vector["entries"], 1):
         if fields:
@@ -63,16 +85,22 @@ def test_vectors(vector: dict[str, Any]) -> None:
         assert verdict is (vector["want"] == "proven")
 
 
-@verified
+def store_with_other_adds(wallet: Wallet, order: Transfer, adds: list[Add]) -> None:
+    """Write the record of an order in a batch, as any writer can outside a book."""
+    request = TransferRequest(order)
+    record = json.loads(request.body) | {"outcome": "applied", "has_subject": bool(order.subject)}
+    ops: list[Operation] = [Put(order.key, json=record, content_type=RECORD_TYPE)]
+    if order.subject:
+        ops.append(Put(request.data_key, json={"data": None}, subject=order.subject))
+    wallet.admin.batch([*ops, *adds])
+
+
+@pytest.mark.parametrize("wallet", ["unlimited"], indirect=True)
 @pytest.mark.parametrize("subject", [None, "ann"])
 def test_altered_amounts_fail_the_redelivery(wallet: Wallet, subject: str | None) -> None:
-    def alter(body: bytes) -> bytes:
-        return body.replace(b'"-70"', b'"-10"').replace(b'"70"', b'"10"')
-
     orders = [wallet.order(cents, cents, subject=subject) for cents in (1, 70, 2)]
-    wallet.proxy.handle = lambda call: alter_batches(call, alter).forward()
-    assert outcomes(wallet.client.transfer_many(orders)) == ["applied", "unknown", "applied"]
-    wallet.proxy.handle = Call.forward
+    store_with_other_adds(wallet, orders[1], wallet.adds(10))
+    wallet.client.transfer_many(orders[::2])
     results = wallet.client.transfer_many(orders)
     assert outcomes(results) == ["applied_before", "unknown", "applied_before"]
     assert not any(result.amounts_unproven for result in results)
@@ -81,20 +109,22 @@ def test_altered_amounts_fail_the_redelivery(wallet: Wallet, subject: str | None
 
 
 @verified
-@pytest.mark.parametrize(
-    ("cents", "payee", "dropped"), [(170, "shop", b',"min":"0"'), (1, "eve", b',"if_match":"*"')]
-)
-def test_dropped_conditions_fail_the_redelivery(
-    wallet: Wallet, cents: int, payee: str, dropped: bytes
-) -> None:
-    wallet.proxy.handle = lambda call: alter_batches(
-        call, lambda b: b.replace(dropped, b"")
-    ).forward()
-    for _ in range(2):
-        with pytest.raises(OutcomeUnknownError) as raised:
-            wallet.pay(1, cents, payee)
-        assert isinstance(raised.value.__cause__, VerificationError)
-        wallet.proxy.handle = Call.forward
+@pytest.mark.parametrize(("cents", "payee"), [(170, "shop"), (1, "eve")])
+def test_broken_conditions_fail_the_redelivery(wallet: Wallet, cents: int, payee: str) -> None:
+    order = wallet.order(1, cents, payee)
+    store_with_other_adds(wallet, order, [Add(add.key, add.amount) for add in order.adds])
+    with pytest.raises(OutcomeUnknownError) as raised:
+        wallet.pay(1, cents, payee)
+    assert isinstance(raised.value.__cause__, VerificationError)
+
+
+@verified
+@pytest.mark.parametrize(("least", "is_unproven"), [(30, False), (31, True)])
+def test_a_changed_bound_is_no_conflict(wallet: Wallet, least: int, is_unproven: bool) -> None:
+    wallet.pay(1, 70)
+    adds = [Add(f"{wallet.prefix}shop", 70), Add(f"{wallet.prefix}ann", -70, min=least)]
+    result = wallet.client.transfer(f"{wallet.prefix}t/1", adds)
+    assert (result.outcome, result.amounts_unproven) == ("applied_before", is_unproven)
 
 
 @pytest.mark.parametrize("wallet", ["unlimited"], indirect=True)

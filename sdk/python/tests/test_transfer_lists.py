@@ -1,24 +1,26 @@
 """The order of a list of transfers, its shared requests, and failures that affect a part of it."""
 
+import json
 import random
 from dataclasses import replace
 
 import pytest
 from test_transfers import (
-    BATCH,
-    LIST,
+    PER_LIST,
+    TRANSFERS,
     Wallet,
     admin,
+    alter_requests,
+    fail_once,
     node,
-    on_path,
     one_kind,
     outcomes,
     verified,
     wallet,
 )
 
-from proxy import Call, Reply, problem
-from scribe_ledger import Add, Transfer, TransferResult
+from proxy import problem
+from scribe_ledger import Add, ServerError, Transfer, TransferResult
 
 __all__ = ["admin", "node", "wallet"]  # fixtures
 
@@ -56,7 +58,7 @@ def test_declines_share_their_requests(wallet: Wallet) -> None:
         orders.append(move(wallet.prefix, f"buy-{i}", i, "shop", 5))
         orders.append(move(wallet.prefix, f"top-up-{i}", "bank", i, 5))
     assert outcomes(wallet.client.transfer_many(orders)) == ["declined", "applied"] * 100
-    assert len(wallet.take_paths()) == 3
+    assert wallet.take_paths() == [TRANSFERS]
     assert outcomes(wallet.client.transfer_many(orders)) == ["declined", "applied_before"] * 100
     assert len(wallet.take_paths()) == 4
 
@@ -84,34 +86,35 @@ def test_no_decline_follows_an_unknown_transfer(wallet: Wallet) -> None:
 
 
 @one_kind
-@pytest.mark.parametrize(
-    ("status", "code", "want", "attempts"),
-    [
-        (503, "key_store_unavailable", "applied", 2),
-        (502, "cold_unavailable", "applied", 3),
-        (507, "disk_full", "unknown", 1),
-    ],
-)
-def test_reach_of_a_failure(
-    wallet: Wallet, status: int, code: str, want: str, attempts: int
-) -> None:
-    def has_subject(call: Call) -> bool:
-        return b'"subject"' in call.body
-
-    wallet.proxy.handle = lambda c: problem(status, code) if has_subject(c) else c.forward()
-    orders = [wallet.order(i, 1, subject=None if i % 2 else "ann") for i in range(4)]
-    assert outcomes(wallet.client.transfer_many(orders)) == ["unknown", want] * 2
-    alone = [call for call in wallet.proxy.calls if call.target.startswith(BATCH)]
-    assert sum(map(has_subject, alone)) == attempts
+def test_undecided_accounts_reach_later_requests(wallet: Wallet) -> None:
+    at = wallet.prefix
+    orders = [
+        replace(move(at, "", "bank", "bob", 5), key=b"forbidden\xff\xfe"),
+        *(move(at, i, "bank", "dan", 1) for i in range(PER_LIST)),
+        move(at, "next", "bob", "cy", 5),
+        move(at, "unrelated", "eve", "dan", 5),
+    ]
+    *_, blocked, unrelated = wallet.client.transfer_many(orders)
+    assert isinstance(blocked.error, ServerError)
+    assert (blocked.error.code, unrelated.outcome) == ("earlier_undecided", "declined")
+    undecided = json.loads(wallet.proxy.calls[-1].body)["undecided"]
+    assert undecided == sorted(["forbidden\ufffd", f"{at}bank", f"{at}bob"])
 
 
-@verified
-def test_an_unexplained_rejection_is_sent_again(wallet: Wallet) -> None:
-    def top_up(call: Call) -> Reply:
-        reply = call.forward()
-        wallet.admin.add(f"{wallet.prefix}ann", 100)
-        return reply
+@one_kind
+def test_a_failed_verification_leaves_its_accounts_undecided(wallet: Wallet) -> None:
+    at = wallet.prefix
+    orders = [
+        move(at, "altered", "bank", "bob", 5),
+        *(move(at, i, "bank", "dan", 1) for i in range(PER_LIST)),
+        move(at, "next", "bob", "cy", 5),
+    ]
+    wallet.proxy.handle = alter_requests(b'5"', b'4"', "altered")
+    first, *_, last = wallet.client.transfer_many(orders)
+    assert outcomes([first, last]) == ["unknown"] * 2
 
-    wallet.proxy.handle = on_path(LIST, top_up)
-    results = wallet.client.transfer_many([wallet.order(i, 150) for i in range(2)])
-    assert outcomes(results) == ["applied", "declined"]
+
+@one_kind
+def test_a_single_call_retries_a_temporary_problem(wallet: Wallet) -> None:
+    wallet.proxy.handle = fail_once(lambda _: problem(503, "key_store_unavailable"))
+    assert wallet.pay(1, 1, subject="ann").outcome == "applied"

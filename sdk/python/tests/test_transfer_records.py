@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from scribe_ledger import Add, Entry, Transfer
+from scribe_ledger import Add, Entry, Transfer, parse_transfer_record
 from scribe_ledger._json_values import is_same_json, parse_strict_json
 from scribe_ledger._transfer_parser import parse_applied_adds
 from scribe_ledger._transfer_records import TransferRequest
@@ -34,7 +34,13 @@ def to_entry(value: bytes) -> Entry:
 
 def compare(value: bytes, data: object = None) -> str:
     request = TransferRequest(Transfer("t", [Add("a", -1), Add("b", 1)], data=data))
-    return request.compare(to_entry(value)).outcome
+    return find_outcome(request, to_entry(value))
+
+
+def find_outcome(request: TransferRequest, *versions: Entry) -> str:
+    finding = request.find_outcome(versions)
+    assert finding
+    return finding.outcome
 
 
 def nest(text: bytes) -> bytes:
@@ -58,6 +64,19 @@ def test_any_data_leaves_a_record_valid(name: str) -> None:
     assert compare(HEAD + b'"unknown":%b,' % DATA[name] + SALT) == "applied_before"
 
 
+@pytest.mark.parametrize("name", DATA)
+def test_any_data_is_returned(name: str) -> None:
+    record = parse_transfer_record(to_entry(HEAD + b'"data":%b,' % DATA[name] + SALT))
+    assert record
+    assert record.data is not None
+
+
+def test_returned_data_is_plain_json() -> None:
+    record = parse_transfer_record(to_entry(HEAD + b'"data":{"a":[1,1.5,true]},' + SALT))
+    assert record
+    assert json.dumps(record.to_dict()["data"]) == '{"a": [1, 1.5, true]}'
+
+
 def to_nested_list(depth: int) -> object:
     data: object = []
     for _ in range(depth - 1):
@@ -69,9 +88,9 @@ def redeliver(stored: bytes, data: object, subject: str | None) -> str:
     adds = [Add("a", -1), Add("b", 1)]
     request = TransferRequest(Transfer("t", adds, data=data, subject=subject))
     if not subject:
-        return request.compare(to_entry(HEAD + b'"data":%b,' % stored + SALT)).outcome
+        return find_outcome(request, to_entry(HEAD + b'"data":%b,' % stored + SALT))
     wrapped = replace(to_entry(b'{"data":%b}' % stored), subject=subject)
-    return request.compare(to_entry(HEAD + b'"has_subject":true,' + SALT), wrapped).outcome
+    return find_outcome(request, to_entry(HEAD + b'"has_subject":true,' + SALT), wrapped)
 
 
 @pytest.mark.parametrize("subject", [None, "ann"])
@@ -98,7 +117,7 @@ def test_written_data_equals_itself() -> None:
         deep = [deep]
     for data in deep, 10**4000, 1.7e308, 5e-324, {"\ud800": "\udc00\\ud800"}:
         request = TransferRequest(Transfer("t", [Add("a", -1), Add("b", 1)], data=data))
-        assert compare(request.build_batch(None)[0].value, data) == "applied_before"
+        assert compare(b'{"outcome":"applied",' + request.body[1:], data) == "applied_before"
 
 
 @pytest.mark.parametrize(

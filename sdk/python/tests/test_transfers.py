@@ -4,7 +4,7 @@ import asyncio
 import json
 import os
 import re
-from base64 import b64encode
+from base64 import b64decode, b64encode
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
@@ -17,15 +17,13 @@ import pytest
 import scribe_ledger as scribe
 from proxy import Call, Proxy, Reply, problem
 from scribe_ledger import Add, AsyncClient, Client, DeclineReason, Entry, Put, Transfer
-from scribe_ledger._proofs.binary import Reader, encode
-from scribe_ledger._transfer_parser import HoldStep
-from scribe_ledger._transfer_records import TransferRequest
+from scribe_ledger._transfer_records import Step, TransferRequest
 from scribe_ledger.testing import Node, run_node
 
 ADMIN = "scribe_" + "b" * 51 + "a"
 VECTORS = json.loads((Path(__file__).parents[2] / "testdata/transfers.json").read_text("utf-8"))
-LIST, BATCH = "/v1/stream", "/v1/batch"
-WRITES_PER_LIST = 256
+TRANSFERS = "/v1/transfers"
+PER_LIST = 256
 
 
 @pytest.fixture(scope="module")
@@ -56,8 +54,8 @@ class Wallet:
 
     @property
     def reads_per_redelivery(self) -> int:
-        """The records, and for a verifying client their balances and the preceding versions."""
-        return 1 if self.kind == "unverified" else 3
+        """A verifying client reads the records, their balances and the preceding versions."""
+        return 0 if self.kind == "unverified" else 3
 
     def adds(self, cents: int, payee: str = "shop") -> list[Add]:
         debit = Add(f"{self.prefix}ann", -cents, min=0, if_exists=True)
@@ -112,66 +110,112 @@ def lose_response(call: Call) -> None:
     call.forward()
 
 
-def split_list(body: bytes) -> list[list[bytes]]:
-    """Return the key, the value and the nine headers of each write of a list."""
-    reader, writes = Reader(body), []
-    while reader.offset < len(body):
-        reader.take(1)
-        writes.append([reader.take_bytes() for _ in range(11)])
-    return writes
-
-
-def alter_batches(call: Call, alter: Callable[[bytes], bytes]) -> Call:
-    if call.target.startswith(BATCH):
-        body = alter(call.body)
-    elif call.target.startswith(LIST):
-        writes = split_list(call.body)
-        body = b"".join(b"\x02" + encode(key, alter(value), *rest) for key, value, *rest in writes)
-    else:
-        return call
+def with_body(call: Call, body: bytes) -> Call:
     return replace(call, body=body, headers=call.headers | {"Content-Length": str(len(body))})
+
+
+def list_sent(call: Call) -> list[Any]:
+    """Return the transfers of a request."""
+    fields = json.loads(call.body)
+    return list(fields.get("transfers", [fields]))
+
+
+def alter_requests(old: bytes, new: bytes, name: str = "") -> Callable[[Call], Reply | None]:
+    """Return a handler that alters each transfer whose key ends in name."""
+
+    def handle(call: Call) -> Reply:
+        body = call.body
+        for sent in list_sent(call):
+            text = json.dumps(sent, separators=(",", ":")).encode()
+            if sent["key"].endswith(name):
+                assert old in text
+                body = body.replace(text, text.replace(old, new))
+        return with_body(call, body).forward()
+
+    return on_path(TRANSFERS, handle)
+
+
+def alter_results(
+    alter: Callable[[Any], object], before: Callable[[Call], Reply | None] = Call.forward
+) -> Callable[[Call], Reply | None]:
+    """Return a handler that lets a function modify each result."""
+
+    def handle(call: Call) -> Reply:
+        reply = before(call)
+        assert reply
+        fields = json.loads(reply.body)
+        for result in fields.get("results", [fields]):
+            alter(result)
+        return replace(reply, body=json.dumps(fields).encode())
+
+    return on_path(TRANSFERS, handle)
+
+
+def assert_forged(result: scribe.TransferResult) -> None:
+    assert isinstance(result.error, scribe.OutcomeUnknownError)
+    assert isinstance(result.error.__cause__, scribe.VerificationError)
+
+
+def to_entry(value: bytes, content_type: str = "application/json;kind=transfer") -> Entry:
+    return Entry("t", 1, datetime.now(UTC), value, len(value), content_type=content_type)
+
+
+def to_adds(listed: list[dict[str, Any]]) -> list[Add]:
+    def to_add(fields: dict[str, Any]) -> Add:
+        numbers = {name: int(fields[name]) for name in ("amount", "min", "max") if name in fields}
+        return Add(**fields | numbers)
+
+    return [to_add(fields) for fields in listed]
+
+
+def to_step(request: dict[str, Any]) -> tuple[Step, list[Entry]]:
+    """Return the call of a vector, and for a closing the reservation that its adds imply."""
+    adds, data = to_adds(request["adds"]), json.loads(request["data"])
+    hold = request.get("hold")
+    if not hold:
+        return Transfer("t", adds, data=data), []
+    if hold["action"] == "reserve":
+        return scribe.Reserve("t", adds[0], int(hold["timeout"]), data=data), []
+    if not adds:
+        return scribe.Void("t", data=data), []
+
+    held, payer, *payments = adds
+    reserved = [
+        {"key": payer.key.decode(), "amount": str(held.amount)},
+        {"key": held.key.decode(), "amount": str(-held.amount)},
+    ]
+    step = {"action": "reserve", "timeout": "1"}
+    record = {"outcome": "applied", "hold": step, "adds": reserved, "salt": "0" * 32}
+    closing = scribe.Capture("t", payments, data=data) if payments else scribe.Void("t", data=data)
+    return closing, [to_entry(json.dumps(record).encode())]
 
 
 @pytest.mark.parametrize("vector", VECTORS, ids=lambda vector: vector["name"])
 def test_vectors(vector: dict[str, Any]) -> None:
-    adds = [
-        Add(
-            add["key"],
-            int(add["amount"]),
-            min=int(add["min"]) if "min" in add else None,
-            max=int(add["max"]) if "max" in add else None,
-            if_exists=add.get("if_exists", False),
-        )
-        for add in vector["request"]["adds"]
-    ]
-    hold = vector["request"].get("hold")
-    if hold:
-        hold = HoldStep(hold["action"], int(hold["timeout"]) if "timeout" in hold else None)
-    transfer = Transfer("t", adds, data=json.loads(vector["request"]["data"]))
-    request = TransferRequest(transfer, hold)
-    value, now = vector["record"].encode(), datetime.now(UTC)
-    stored = Entry("t", 1, now, value, len(value), content_type=vector["content_type"])
-    reason = vector.get("reason")
-    if reason:
-        balance = int(reason["balance"]) if "balance" in reason else None
-        reason = DeclineReason(reason["code"], reason.get("key", ""), balance)
-    assert request.compare(stored) == (vector["want"], reason)
-    if vector.get("is_written"):
-        salt = len('00112233445566778899aabbccddeeff"}')
-        assert request.build_batch(reason)[0].value[:-salt] == value[:-salt]
+    step, reservation = to_step(vector["request"])
+    stored = to_entry(vector["record"].encode(), vector["content_type"])
+    finding = TransferRequest(step).find_outcome([*reservation, stored, None])
+    assert finding
+    assert finding.outcome == vector["want"]
+
+    if reason := vector.get("reason"):
+        numbers = {name: int(reason[name]) for name in ("balance", "bound") if name in reason}
+        assert finding.record
+        assert finding.record.reason == DeclineReason(**{"key": ""} | reason | numbers)
 
 
 def test_each_key_has_one_outcome(wallet: Wallet) -> None:
     applied = wallet.pay(1, 70, data={"order": 7})
     assert (applied.outcome, applied.receipt.balances) == ("applied", (30, 70))
-    assert wallet.take_paths() == [BATCH]
+    assert wallet.take_paths() == [TRANSFERS]
     again = wallet.pay(1, 70, data={"order": 7.0})
     assert (again.outcome, again.seq, again.receipt) == ("applied_before", applied.seq, None)
     assert not again.amounts_unproven
     assert len(wallet.take_paths()) == 1 + wallet.reads_per_redelivery
 
     declined = wallet.pay(2, 70)
-    reason = DeclineReason("bound_violated", f"{wallet.prefix}ann", 30)
+    reason = DeclineReason("bound_violated", f"{wallet.prefix}ann", 30, 0, "request")
+    assert wallet.take_paths() == [TRANSFERS]
     assert (declined.outcome, declined.reason, declined.receipt) == ("declined", reason, None)
     wallet.admin.add(f"{wallet.prefix}ann", 1000)
     assert wallet.pay(2, 70) == replace(declined, proven=wallet.pay(2, 70).proven)
@@ -202,7 +246,13 @@ def test_stored_record(wallet: Wallet) -> None:
             {"key": ann, "amount": "-101", "min": "0", "if_exists": True},
             {"key": f"{wallet.prefix}shop", "amount": "101", "if_exists": True},
         ],
-        "reason": {"code": "bound_violated", "key": ann, "balance": "100"},
+        "reason": {
+            "code": "bound_violated",
+            "key": ann,
+            "balance": "100",
+            "bound": "0",
+            "source": "request",
+        },
         "data": ["é"],
     }
 
@@ -243,7 +293,7 @@ def test_many_with_every_outcome(wallet: Wallet, subject: str | None) -> None:
 
 
 @pytest.mark.parametrize(
-    ("count", "paths"), [(0, []), (WRITES_PER_LIST, [LIST]), (WRITES_PER_LIST + 2, [LIST, LIST])]
+    ("count", "paths"), [(0, []), (PER_LIST, [TRANSFERS]), (PER_LIST + 2, [TRANSFERS] * 2)]
 )
 def test_a_list_needs_one_request(wallet: Wallet, count: int, paths: list[str]) -> None:
     wallet.admin.add(f"{wallet.prefix}ann", count)
@@ -257,12 +307,13 @@ def test_a_list_needs_one_request(wallet: Wallet, count: int, paths: list[str]) 
 
 
 @verified
-def test_lists_are_limited_in_bytes_and_operations(wallet: Wallet) -> None:
+def test_lists_are_limited_in_bytes_and_entries(wallet: Wallet) -> None:
     sizes = 300_000, 300_000, 300_000, 1_100_000, 1, 1
     orders = [wallet.order(i, 1, data="x" * size) for i, size in enumerate(sizes)]
     assert outcomes(wallet.client.transfer_many(orders)) == ["applied"] * 6
-    assert wallet.take_paths() == [LIST, BATCH, BATCH, LIST]
-    for extra, paths in (0, [LIST]), (1, [BATCH, BATCH]):
+    assert [len(list_sent(call)) for call in wallet.proxy.calls] == [3, 1, 2]
+    wallet.take_paths()
+    for extra, paths in (0, [TRANSFERS]), (1, [TRANSFERS] * 2):
         zeros = [Add(f"{wallet.prefix}shop", 0)] * (996 + extra)
         orders = [Transfer(f"{wallet.prefix}t/wide{extra}", zeros), wallet.order(f"n{extra}", 1)]
         assert outcomes(wallet.client.transfer_many(orders)) == ["applied"] * 2
@@ -295,6 +346,10 @@ def test_invalid_requests_send_nothing(wallet: Wallet) -> None:
         wallet.client.transfer("t", [debit, debit])
     with pytest.raises(ValueError, match="at most 10000"):
         wallet.client.transfer_many([wallet.order(1, 1)] * 10_001)
+    with pytest.raises(ValueError, match="only a debit"):
+        Add("b", 0, force=True)
+    with pytest.raises(ValueError, match="only the add of a transfer"):
+        wallet.client.batch([Add("a", -1, force=True)])
     assert wallet.take_paths() == []
 
 
@@ -324,10 +379,8 @@ def test_outcome_survives_an_erasure(wallet: Wallet) -> None:
     assert (data.subject, data.json()) == (who, {"data": {"name": "Ann"}})
 
     wallet.admin.erase(subject_id=data.subject_id)
-    wallet.take_paths()
     assert outcomes(wallet.client.transfer_many(orders)) == ["applied_before", "declined"]
     assert wallet.pay(0, 71, subject=who).outcome == "conflict"
-    assert not {LIST, BATCH} & set(wallet.take_paths())
     assert wallet.admin.describe_subject(subject_id=data.subject_id).live_keys == 0
     assert wallet.balances() == [30, 70]
 
@@ -354,176 +407,275 @@ def test_concurrent_deliveries(wallet: Wallet) -> None:
     assert wallet.balances() == [10, 90]
 
 
+def fail_once(
+    first: Callable[[Call], Reply | None], then: Callable[[Call], Reply | None] = Call.forward
+) -> Callable[[Call], Reply | None]:
+    handlers = [first]
+    return on_path(TRANSFERS, lambda call: (handlers.pop() if handlers else then)(call))
+
+
 @pytest.mark.parametrize(
-    "handle",
-    [
-        lose_response,
-        lambda _: problem(400, "bad_request"),
-        lambda _: problem(503, "unavailable"),
-        lambda call: replace(call.forward(), body=b"\0\0\0"),
-    ],
-    ids=["lost", "released node", "unavailable", "truncated"],
+    "first", [lose_response, lambda _: problem(503, "unavailable")], ids=["lost", "unavailable"]
 )
-def test_failed_list_is_repeated_alone(wallet: Wallet, handle: Any) -> None:
-    wallet.proxy.handle = on_path(LIST, handle)
+def test_a_failed_request_is_repeated_with_its_salts(wallet: Wallet, first: Any) -> None:
+    wallet.proxy.handle = fail_once(first)
     results = wallet.client.transfer_many([wallet.order(i, 40) for i in range(3)])
     assert outcomes(results) == ["applied", "applied", "declined"]
-    listed, *later = wallet.proxy.calls
-    keys = [call.headers["Idempotency-Key"] for call in later if call.target.startswith(BATCH)]
-    assert keys[:3] == [write[2].decode() for write in split_list(listed.body)]
+    failed, repeated = (call for call in wallet.proxy.calls if call.target.startswith(TRANSFERS))
+    assert failed.body == repeated.body
     assert wallet.balances() == [20, 80]
 
 
-def test_rejection_after_a_lost_list_is_not_definite(wallet: Wallet) -> None:
-    forbid = on_path(BATCH, lambda _: problem(403, "forbidden"))
-    wallet.proxy.handle = lambda c: lose_response(c) if c.target.startswith(LIST) else forbid(c)
+@pytest.mark.parametrize(
+    ("first", "want"),
+    [
+        (lose_response, scribe.OutcomeUnknownError),
+        (lambda _: problem(504, "outcome_unknown"), scribe.OutcomeUnknownError),
+        (lambda _: problem(503, "unavailable"), scribe.ForbiddenError),
+    ],
+    ids=["lost", "unknown", "not applied"],
+)
+@pytest.mark.parametrize("is_listed", [False, True])
+@one_kind
+def test_a_rejection_is_definite_only_if_no_attempt_can_have_arrived(
+    wallet: Wallet, first: Any, want: type, is_listed: bool
+) -> None:
+    def reject(result: Any) -> None:
+        result["problem"] = json.loads(problem(403, "forbidden").body)
+
+    then = alter_results(reject) if is_listed else lambda _: problem(403, "forbidden")
+    wallet.proxy.handle = fail_once(first, then)
     results = wallet.client.transfer_many([wallet.order(i, 1) for i in range(2)])
-    assert [type(result.error) for result in results] == [scribe.OutcomeUnknownError] * 2
+    assert [type(result.error) for result in results] == [want] * 2
+
+
+@one_kind
+def test_a_listed_problem_is_not_repeated(wallet: Wallet) -> None:
+    problems = [(503, "key_store_unavailable"), (500, "internal"), (504, "outcome_unknown")]
+
+    def reject(result: Any) -> None:
+        result["problem"] = json.loads(problem(*problems.pop(0)).body)
+
+    wallet.proxy.handle = alter_results(reject)
+    results = wallet.client.transfer_many([wallet.order(i, 1) for i in range(3)])
+    errors = [type(result.error) for result in results]
+    assert errors == [scribe.ServerError, *[scribe.OutcomeUnknownError] * 2]
+    assert wallet.take_paths() == [TRANSFERS]
 
 
 def test_lost_responses_give_an_unknown_outcome(wallet: Wallet) -> None:
-    wallet.proxy.handle = on_path(BATCH, lose_response)
+    wallet.proxy.handle = on_path(TRANSFERS, lose_response)
     with pytest.raises(scribe.OutcomeUnknownError) as caught:
         wallet.pay(1, 70)
     assert caught.value.idempotency_key is None
-    assert "idempotency_key" not in str(caught.value)
+    assert not re.search("idempotency_key|writer", str(caught.value))
+
     wallet.proxy.handle = Call.forward
     assert wallet.pay(1, 70).outcome == "applied_before"
-
-    # A decline is not reported before it is recorded.
-    wallet.proxy.handle = on_path(
-        BATCH, lambda c: c.forward() if b'"add"' in c.body else problem(403, "forbidden")
-    )
-    with pytest.raises(scribe.OutcomeUnknownError):
-        wallet.pay(2, 70)
     assert wallet.balances() == [30, 70]
 
 
 @one_kind
 @pytest.mark.parametrize(
-    ("reply", "count"),
-    [(None, 10_000), (problem(503, ""), 300), (Reply(body=b"<html>Sign in</html>"), 300)],
-    ids=["lost", "unavailable", "gateway"],
+    ("reply", "count", "attempts"),
+    [
+        (None, 10_000, 2),
+        (problem(503, ""), 300, 2),
+        (Reply(body=b"<html>Sign in</html>"), 300, 2),
+        (Reply(body=b'{"results":[]}'), 300, 1),
+    ],
+    ids=["lost", "unavailable", "gateway", "malformed"],
 )
-def test_an_outage_ends_the_call(wallet: Wallet, reply: Reply | None, count: int) -> None:
+def test_an_outage_ends_the_call(
+    wallet: Wallet, reply: Reply | None, count: int, attempts: int
+) -> None:
     wallet.proxy.handle = lambda _: reply
     results = wallet.client.transfer_many(wallet.order(i, 1) for i in range(count))
-    assert wallet.take_paths() == [LIST, BATCH, BATCH]
+    assert wallet.take_paths() == [TRANSFERS] * attempts
     errors = [type(result.error) for result in results]
-    assert set(errors[:WRITES_PER_LIST]) == {scribe.OutcomeUnknownError}
-    assert set(errors[WRITES_PER_LIST:]) == {scribe.UnavailableError}
+    assert set(errors[:PER_LIST]) == {scribe.OutcomeUnknownError}
+    assert set(errors[PER_LIST:]) == {scribe.UnavailableError}
 
 
 @verified
 @pytest.mark.parametrize("count", [1, 3])
+@pytest.mark.parametrize("hides_record", [False, True])
 @pytest.mark.parametrize(
     ("old", "new"),
     [
-        (b'"amount":"10"', b'"amount":"11"'),
+        (b'10"', b'11"'),
         (b',"min":"0"', b""),
-        (b";kind=transfer", b""),
+        (b'"min":"0"', b'"min":"95"'),  # The node declines it truthfully.
+        (b',"if_exists":true', b""),
         (b'shop"', b'ann"'),
+        (b'"data":7', b'"data":8'),
+        (b'"data":7', b'"data":7,"subject":"eve"'),
     ],
 )
-def test_altered_request_is_not_applied(wallet: Wallet, count: int, old: bytes, new: bytes) -> None:
-    def alter(body: bytes) -> bytes:
-        return body.replace(old, new) if b't/0"' in body else body
+def test_an_altered_request_has_no_outcome(
+    wallet: Wallet, count: int, hides_record: bool, old: bytes, new: bytes
+) -> None:
+    def hide(result: Any) -> None:
+        if hides_record and result["key"].endswith("t/0"):
+            del result["record"]
 
-    wallet.proxy.handle = lambda call: alter_batches(call, alter).forward()
-    results = wallet.client.transfer_many([wallet.order(i, 10) for i in range(count)])
+    wallet.proxy.handle = alter_results(hide, alter_requests(old, new, "t/0"))
+    results = wallet.client.transfer_many([wallet.order(i, 10, data=7) for i in range(count)])
     assert outcomes(results) == ["unknown", "applied", "applied"][:count]
-    assert isinstance(results[0].error, scribe.OutcomeUnknownError)
-    assert isinstance(results[0].error.__cause__, scribe.VerificationError)
+    assert_forged(results[0])
 
 
 @verified
-@pytest.mark.parametrize("count", [1, 2])
-def test_stripped_commitment_is_detected(wallet: Wallet, count: int) -> None:
-    def strip(call: Call) -> Reply:
-        call.headers.pop("X-Scribe-Commit", None)
-        return call.forward()
-
-    wallet.proxy.handle = strip
-    results = wallet.client.transfer_many([wallet.order(i, 1) for i in range(count)])
-    assert [type(result.error) for result in results] == [scribe.OutcomeUnknownError] * count
-
-
-@pytest.mark.parametrize("wallet", ["unlimited"], indirect=True)
-@pytest.mark.parametrize("signed", [False, True])
-def test_stripped_condition_in_a_list_is_detected(wallet: Wallet, node: Node, signed: bool) -> None:
-    wallet.pay(1, 1)
-
-    def strip(body: bytes) -> bytes:
-        return body.replace(b',"if_none_match":"*"', b"") if b't/1"' in body else body
-
-    wallet.proxy.handle = lambda call: alter_batches(call, strip).forward()
-    url, key = wallet.proxy.url, node.verifier_key
-    with Client(url, verify=key, access_key=ADMIN, signed_answers=signed) as client:
-        results = client.transfer_many([wallet.order(i, 1) for i in range(3)])
-    assert outcomes(results) == ["applied", "unknown", "applied"]
-    assert results[1].error
-    assert isinstance(results[1].error.__cause__, scribe.VerificationError)
-
-
-@verified
-def test_altered_list_response_is_detected(wallet: Wallet) -> None:
-    def alter_balance(call: Call) -> Reply:
-        reply = call.forward()
-        return replace(reply, body=reply.body.replace(b'["80","20"]', b'["80","21"]'))
-
-    wallet.proxy.handle = on_path(LIST, alter_balance)
-    results = wallet.client.transfer_many([wallet.order(i, 10) for i in range(3)])
-    assert outcomes(results) == ["applied", "unknown", "applied"]
-
-    def alter_proof(call: Call) -> Reply:
-        reply = call.forward()
-        return replace(reply, body=reply.body.replace(b"t/4", b"t/5", 1))
-
-    wallet.proxy.handle = on_path(LIST, alter_proof)
-    results = wallet.client.transfer_many([wallet.order(i, 10) for i in (3, 4)])
-    assert [type(result.error) for result in results] == [scribe.OutcomeUnknownError] * 2
-
-
-@verified
-def test_list_without_proofs_is_proven_by_further_requests(wallet: Wallet) -> None:
-    def omit_proofs(call: Call) -> Reply:
-        reply = replace(call, target=LIST).forward()
-        return replace(reply, body=b"\0\0\0" + reply.body)
-
-    wallet.proxy.handle = on_path(LIST, omit_proofs)
-    results = wallet.client.transfer_many([wallet.order(i, 10) for i in range(2)])
-    assert [bool(r.receipt and r.receipt.committed and r.proven) for r in results] == [True] * 2
-    assert BATCH not in wallet.take_paths()
-
-
-@verified
-@pytest.mark.parametrize("count", [1, 2])
 @pytest.mark.parametrize(
-    "fields",
-    [
-        {"status": 409, "code": "bound_violated", "op_index": 1, "balance": "0"},
-        {"status": 412, "code": "precondition_failed", "op_index": 2},
-        {"status": 412, "code": "precondition_failed", "op_index": 0},
-    ],
-    ids=["bound", "missing account", "record"],
+    ("old", "new"), [(b'"data":7', b'"data":8'), (b'"subject":"ann"', b'"subject":"eve"')]
 )
-def test_forged_rejection_is_not_recorded(wallet: Wallet, count: int, fields: Any) -> None:
-    members = {"type": f"urn:scribe:problem:{fields['code']}", "rejections": 1}
-    document, status = json.dumps(fields | members).encode(), fields["status"]
+def test_altered_encrypted_data_is_detected(wallet: Wallet, old: bytes, new: bytes) -> None:
+    wallet.proxy.handle = alter_requests(old, new)
+    assert_forged(*wallet.client.transfer_many([wallet.order(1, 1, data=7, subject="ann")]))
 
-    def forge(call: Call) -> Reply:
-        if call.target.startswith(LIST):
-            body = b"\0\0\0" + encode(status, 0, 0, b"", document) * count
-            return Reply(200, body, {"Content-Type": "application/vnd.scribe.writes"})
-        if call.target.startswith(BATCH) and b'"add"' in call.body:
-            return Reply(status, document, {"Content-Type": "application/problem+json"})
-        return call.forward()
 
-    wallet.proxy.handle = forge
-    orders = [wallet.order(i, 10) for i in range(count)]
-    assert outcomes(wallet.client.transfer_many(orders)) == ["unknown"] * count
+@verified
+@pytest.mark.parametrize(
+    "forged",
+    [
+        {"balances": ["90", "11"]},
+        {"balances": ["90"]},
+        {"seq": 0},
+        {"outcome": "applied_before"},
+        {"record": "{}"},
+    ],
+    ids=str,
+)
+def test_an_altered_result_is_detected(wallet: Wallet, forged: Any) -> None:
+    wallet.proxy.handle = alter_results(lambda r: r["key"].endswith("t/0") and r.update(forged))
+    first, second = wallet.client.transfer_many([wallet.order(i, 10) for i in range(2)])
+    assert_forged(first)
+    assert second.outcome == "applied"
+
+
+@verified
+def test_an_altered_proof_ends_the_call(wallet: Wallet) -> None:
+    def alter(call: Call) -> Reply:
+        reply = call.forward()
+        fields = json.loads(reply.body)
+        answer = b64decode(fields["answer"]).replace(b"t/4", b"t/5", 1)
+        body = json.dumps(fields | {"answer": b64encode(answer).decode()})
+        return replace(reply, body=body.encode())
+
+    wallet.proxy.handle = on_path(TRANSFERS, alter)
+    *sent, unsent = wallet.client.transfer_many(wallet.order(i, 0) for i in range(PER_LIST + 1))
+    assert {type(result.error) for result in sent} == {scribe.OutcomeUnknownError}
+    assert isinstance(unsent.error, scribe.UnavailableError)
+
+
+def omit_proofs(call: Call) -> Reply:
+    reply = call.forward()
+    fields = json.loads(reply.body) | {"answer": "", "state": ""}
+    return replace(reply, body=json.dumps(fields).encode())
+
+
+@verified
+def test_results_without_proofs_are_proven_by_further_requests(wallet: Wallet) -> None:
+    wallet.proxy.handle = on_path(TRANSFERS, omit_proofs)
+    results = wallet.client.transfer_many([wallet.order(i, 60) for i in range(2)])
+    assert outcomes(results) == ["applied", "declined"]
+    assert all(result.proven for result in results)
+    assert wallet.take_paths().count(TRANSFERS) == 1
+
+
+@verified
+@pytest.mark.parametrize("count", [1, 2])
+@pytest.mark.parametrize("recovers", [False, True])
+def test_a_missing_proof_is_awaited(wallet: Wallet, count: int, recovers: bool) -> None:
+    send = fail_once(omit_proofs, Call.forward if recovers else omit_proofs)
+    wallet.proxy.handle = lambda call: (
+        send(call) if call.target.startswith(TRANSFERS) else problem(503, "unavailable")
+    )
+    results = wallet.client.transfer_many([wallet.order(i, 10) for i in range(count)])
+    if recovers:
+        assert outcomes(results) == ["applied"] * count
+    else:
+        assert [type(result.error) for result in results] == [scribe.UnprovenWriteError] * count
+    assert wallet.balances() == [100 - 10 * count, 10 * count]
+
+
+@verified
+@pytest.mark.parametrize("is_forwarded", [False, True])
+@pytest.mark.parametrize("has_record", [False, True])
+def test_an_invented_decline_is_not_accepted(
+    wallet: Wallet, is_forwarded: bool, has_record: bool
+) -> None:
+    ann = f"{wallet.prefix}ann"
+    reason = {"code": "bound_violated", "key": ann, "balance": "0", "bound": "0"}
+    declined = {"outcome": "declined", "reason": reason | {"source": "request"}}
+
+    def invent(call: Call) -> Reply:
+        [sent] = list_sent(call)
+        result = {"key": sent.pop("key"), "seq": 1 << 20, "time": "2027-01-01T00:00:00Z"}
+        if is_forwarded:
+            result = json.loads(call.forward().body)
+            del result["record"]
+        if has_record:
+            result["record"] = json.dumps(sent | declined)
+        return Reply(body=json.dumps(result | declined).encode())
+
+    wallet.proxy.handle = on_path(TRANSFERS, invent)
+    [result] = wallet.client.transfer_many([wallet.order(1, 10)])
+    is_corrected = is_forwarded and not has_record  # The client derives the outcome itself.
+    assert result.outcome == ("applied_before" if is_corrected else "unknown")
+
     wallet.proxy.handle = Call.forward
-    assert outcomes(wallet.client.transfer_many(orders)) == ["applied"] * count
+    assert wallet.pay(1, 10).outcome == ("applied_before" if is_forwarded else "applied")
+
+
+@verified
+@pytest.mark.parametrize("has_record", [False, True])
+@pytest.mark.parametrize(
+    ("key", "reason"),
+    [
+        ("ann", {"code": "bound_violated", "balance": "5", "bound": "0", "source": "request"}),
+        ("ann", {"code": "bound_violated", "balance": "100", "bound": "95", "source": "terms"}),
+        ("ann", {"code": "account_frozen", "balance": "100"}),
+        ("ann", {"code": "key_not_found"}),
+        ("text", {"code": "integer_overflow", "balance": "0"}),
+    ],
+    ids=str,
+)
+def test_a_stored_false_decline_is_not_accepted(
+    wallet: Wallet, has_record: bool, key: str, reason: Any
+) -> None:
+    declined = {"outcome": "declined", "reason": reason | {"key": wallet.prefix + key}}
+    wallet.admin.put(f"{wallet.prefix}text", "x")
+
+    def store(call: Call) -> Reply:
+        """Write the decline with the call's own access key and salt."""
+        [sent] = list_sent(call)
+        record_key, record = sent.pop("key"), json.dumps(sent | declined)
+        headers = {"Content-Type": "application/json;kind=transfer"}
+        headers["Authorization"] = call.headers["Authorization"]
+        put = Call("PUT", f"/v1/kv/{record_key}", headers, record.encode(), call.upstream)
+        result = json.loads(put.forward().body) | declined
+        if has_record:
+            result["record"] = record
+        return Reply(body=json.dumps(result).encode())
+
+    wallet.proxy.handle = on_path(TRANSFERS, store)
+    assert_forged(*wallet.client.transfer_many([wallet.order(1, 10, "text")]))
+
+
+@verified
+def test_a_decline_after_several_adds_to_one_key(wallet: Wallet) -> None:
+    adds = [*wallet.adds(60), *wallet.adds(60)]
+    result = wallet.client.transfer(f"{wallet.prefix}t/1", adds)
+    assert result.reason == DeclineReason("bound_violated", f"{wallet.prefix}ann", 40, 0, "request")
+    assert wallet.take_paths() == [TRANSFERS]
+
+
+def test_a_key_that_is_not_utf_8(wallet: Wallet) -> None:
+    key = f"{wallet.prefix}t/".encode() + b"\xff"
+    results = wallet.client.transfer_many(Transfer(key, wallet.adds(n)) for n in (1, 1, 2))
+    assert outcomes(results) == ["applied", "applied_before", "conflict"]
+    assert results[2].existing
 
 
 @one_kind

@@ -201,8 +201,8 @@ class DeclineReason(Serializable):
 
     With "voided", a hold was voided before its reservation arrived, and `key` is empty.
 
-    With "bound_violated", `source` says whether the `bound` is that of the request, of the
-    account's terms or of the book's rules. The records of 0.10.0 have neither.
+    With "bound_violated", the `source` of the `bound` is "request", "terms" for the account's own,
+    or "rules" for the book's. The records of 0.10.0 have neither.
     """
 
     code: Literal[
@@ -216,7 +216,7 @@ class DeclineReason(Serializable):
     key: str
     balance: int | None = None
     bound: int | None = None
-    source: Literal["request", "terms", "rules"] | None = None
+    source: str | None = None
 
 
 @dataclass(frozen=True, slots=True)

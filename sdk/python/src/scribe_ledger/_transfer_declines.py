@@ -67,6 +67,7 @@ def _breaks_bound(add: RecordedAdd, after: int, terms: Terms, reason: DeclineRea
     else:
         return False
 
+    if reason.source == "terms":
+        return is_broken and own == bound
     # A bound of the rules applies only where the terms have none. The audit checks its value.
-    expected = bound if reason.source == "terms" else None
-    return is_broken and own == expected
+    return is_broken and reason.source == "rules" and own is None

@@ -211,8 +211,8 @@ def parse_reason(stated: Any) -> DeclineReason:
     balance = _parse_number(fields["balance"]) if "balance" in fields else None
     bound = _parse_number(fields["bound"]) if "bound" in fields else None
     source = fields.get("source")
-    if source not in (None, "request", "terms", "rules"):
-        raise ValueError("unknown source")
+    if not isinstance(source, str | None):
+        raise TypeError("a source is not a string")
 
     if fields["code"] == "voided":
         return VOIDED
