@@ -159,7 +159,7 @@ def test_a_balance_with_terms_works_like_any_other(bank: Bank, prefix: str) -> N
     def touch(tx: scribe.Transaction) -> Terms | None:
         tx.add(bank.ann, 0)
         entry = tx.get(bank.ann)
-        return entry and scribe.parse_account_terms(entry)
+        return scribe.parse_account_terms(entry) if entry else None
 
     assert client.transact(touch, idempotency_key=prefix).value == terms
     repeated = client.transact(touch, idempotency_key=prefix)

@@ -163,7 +163,8 @@ def to_entry(value: bytes, content_type: str = "application/json;kind=transfer")
 def to_adds(listed: list[dict[str, Any]]) -> list[Add]:
     def to_add(fields: dict[str, Any]) -> Add:
         numbers = {name: int(fields[name]) for name in ("amount", "min", "max") if name in fields}
-        return Add(**fields | numbers)
+        arguments: dict[str, Any] = fields | numbers
+        return Add(**arguments)
 
     return [to_add(fields) for fields in listed]
 
