@@ -218,17 +218,19 @@ def test_an_altered_change_is_detected(bank: Bank, body: bytes, hides_it: bool) 
 
 
 @verified
-def test_a_plain_add_does_not_pass_for_a_change(bank: Bank) -> None:
+def test_a_plain_add_does_not_pass_for_a_change(bank: Bank, prefix: str) -> None:
+    key = f"bank/outside/{prefix}"  # In a book, the node commits every add.
+
     def add_without_commitment(call: Call) -> Reply:
-        body = json.dumps({"ops": [{"op": "add", "key": bank.ann, "amount": 0}]}).encode()
+        body = json.dumps({"ops": [{"op": "add", "key": key, "amount": 0}]}).encode()
         reply = replace(with_body(call, body), method="POST", target="/v1/batch").forward()
         fields = json.loads(reply.body)
-        fields |= {"seq": fields["first_seq"], "balance": "100", "terms": {"state": "open"}}
+        fields |= {"seq": fields["first_seq"], "balance": "0", "terms": {"state": "open"}}
         return replace(reply, body=json.dumps(fields).encode())
 
     bank.proxy.handle = on_path("/v1/terms/", add_without_commitment)
     with pytest.raises(scribe.OutcomeUnknownError, match="does not commit"):
-        bank.client.unfreeze_account(bank.ann)
+        bank.client.limit_account(key, min="rules")
 
 
 def test_invalid_limits_send_nothing(proxy: Proxy) -> None:
