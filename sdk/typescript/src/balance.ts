@@ -25,7 +25,7 @@ export type Balance = bigint | AddRejectionCode;
 
 export const BALANCE_TYPE = "application/json;kind=balance" as ByteString;
 export const MAX_BALANCE_BYTES = 64;
-const COMMITTED_TYPE = /^application\/json;kind=balance;request=([\w-]{43})$/;
+const COMMITTED_TYPE = /^application\/json;kind=balance;request=([\w-]{43})(?:;|$)/;
 
 export function toAddition(amount: Amount, bounds: BalanceBounds): Addition {
   // An unset variable must not remove a bound.
@@ -76,9 +76,10 @@ export function isCommitmentTo(request: ByteString, contentType: string): boolea
   return hash.startsWith(toHex(bytes.slice(16)));
 }
 
-/** Removes a balance's commitment from a content type. Only an add can store one. */
-export function stripCommitment(contentType: string): string {
-  return hasCommitment(contentType) ? BALANCE_TYPE : contentType;
+/** Removes a balance's commitment, which only an add can store. It keeps the account's terms. */
+export function stripCommitment<T extends string>(contentType: T): T {
+  if (!hasCommitment(contentType)) return contentType;
+  return contentType.replace(/;request=[^;]*/, "") as T;
 }
 
 /** Reports whether a content type is that of a balance which commits to any request. */
@@ -86,7 +87,7 @@ export function hasCommitment(contentType: string): boolean {
   return contentType.startsWith(`${BALANCE_TYPE};request=`);
 }
 
-function toInteger(name: string, n: Amount | undefined): bigint {
+export function toInteger(name: string, n: Amount | undefined): bigint {
   checkArgument(
     n !== undefined && (typeof n === "bigint" ? isInRange(n) : Number.isSafeInteger(n)),
     `${name} must be a signed 128-bit bigint, or a safe integer`,
@@ -94,6 +95,6 @@ function toInteger(name: string, n: Amount | undefined): bigint {
   return BigInt(n);
 }
 
-function isInRange(n: bigint): boolean {
+export function isInRange(n: bigint): boolean {
   return BigInt.asIntN(128, n) === n;
 }

@@ -103,10 +103,18 @@ import {
   setRetention,
   setTenantHold,
 } from "./tenants.js";
+import type { TermsChange } from "./terms.js";
+import {
+  type LimitOptions,
+  type TermsOptions,
+  type TermsReceipt,
+  TermsWrite,
+  parseTermsChange,
+} from "./termswrite.js";
 import { type TransactOptions, type TransactResult, transact } from "./transact.js";
 import type { Transaction } from "./transaction.js";
 import { Transfers } from "./transfer/call.js";
-import type { ReserveOptions } from "./transfer/holds.js";
+import type { HoldCall, ReserveOptions, VoidOptions } from "./transfer/holds.js";
 import type { Transfer, TransferAdd, TransferOptions } from "./transfer/request.js";
 import type { TransferResult } from "./transfer/result.js";
 import { flushWriters } from "./unflushed.js";
@@ -444,11 +452,12 @@ export class Client extends Closable {
   }
 
   /**
-   * Decides up to 10,000 transfers in order, in few requests, and returns one result for each. It
-   * throws only if one is invalid, and then sends none. Repeat those whose outcome is "unknown".
+   * Decides up to 10,000 transfers and steps of holds in order, in few requests, and returns one
+   * result for each. It throws only if one is invalid, and then sends none. Repeat those whose
+   * outcome is "unknown".
    */
   transferMany(
-    transfers: readonly Transfer[],
+    transfers: readonly (Transfer | HoldCall)[],
     options: CallOptions = {},
   ): Promise<TransferResult[]> {
     return this.#transfers.runMany(transfers, options);
@@ -482,8 +491,37 @@ export class Client extends Closable {
    * the hold was captured. It is "declined" if the reservation was declined or has not arrived; then
    * no reservation under `key` will ever hold money.
    */
-  void(key: Data, options: CallOptions = {}): Promise<TransferResult> {
+  void(key: Data, options: VoidOptions = {}): Promise<TransferResult> {
     return this.#transfers.void(key, options);
+  }
+
+  /**
+   * Gives an account its own minimum or maximum, and keeps its other terms. The calls that change
+   * terms need a book that the node decides, and an admin or an access key in its `terms_by`. A
+   * verifying client proves their results.
+   */
+  limitAccount(key: Data, options: LimitOptions): Promise<TermsReceipt> {
+    return this.#changeTerms(key, options);
+  }
+
+  /** Makes an account decline debits, except forced ones. Money that is held can still be captured. */
+  freezeAccount(key: Data, options: TermsOptions = {}): Promise<TermsReceipt> {
+    return this.#changeTerms(key, options, { state: "frozen" });
+  }
+
+  /** Ends a freeze. It throws an AddRejectedError with `account_closed` for a closed account. */
+  unfreezeAccount(key: Data, options: TermsOptions = {}): Promise<TermsReceipt> {
+    return this.#changeTerms(key, options, { state: "open" });
+  }
+
+  /** Makes an account decline debits and credits. Its balance and its held amount must be 0. */
+  closeAccount(key: Data, options: TermsOptions = {}): Promise<TermsReceipt> {
+    return this.#changeTerms(key, options, { state: "closed" });
+  }
+
+  /** Opens an account that is closed or frozen. */
+  reopenAccount(key: Data, options: TermsOptions = {}): Promise<TermsReceipt> {
+    return this.#changeTerms(key, options, { state: "open", reopen: true });
   }
 
   /**
@@ -789,7 +827,6 @@ export class Client extends Closable {
       transport: this.#transport,
       reader: this.#reader,
       prover: this.#prover,
-      commitAdds: this.#commitAdds,
     });
     return this.#lazyTransfers;
   }
@@ -872,6 +909,15 @@ export class Client extends Closable {
     const send = prepareBatch(this.#transport, ops, key, context, this.#commitAdds);
     const claim = await this.#send(call, { ops, key, prove, send }, context);
     return toBatchReceipt(claim, countWrites(ops));
+  }
+
+  /** Changes an account's state, or without `state` the bounds that the options name. */
+  async #changeTerms(key: Data, options: LimitOptions, state?: TermsChange): Promise<TermsReceipt> {
+    const change = parseTermsChange(options, state);
+    const context = { signal: options.signal };
+    const call = this.#calls.begin(options.idempotencyKey);
+    const write = new TermsWrite(this.#transport, toKey(key), change, call.key, context);
+    return write.toReceipt(await this.#send(call, write, context));
   }
 
   async #send(call: Call, write: CheckedWrite, context: Context): Promise<Claim> {

@@ -89,10 +89,16 @@ export const ADD_REJECTIONS = [
 
 export type AddRejectionCode = (typeof ADD_REJECTIONS)[number];
 
-/** An add was rejected, and with it the whole batch. A verifying client has proven the reason. */
+/** The codes with which an account's state rejects an add. */
+export const STATE_REJECTIONS = ["account_frozen", "account_closed"] as const;
+
+/**
+ * An add was rejected, and with it the whole write. For an add, a batch or a transaction, a verifying
+ * client has proven the reason.
+ */
 export class AddRejectedError extends ServerError {
   override name = "AddRejectedError";
-  declare readonly code: AddRejectionCode;
+  declare readonly code: AddRejectionCode | (typeof STATE_REJECTIONS)[number];
   readonly key: string;
   readonly keyBytes: Uint8Array;
   /** The balance before the add, if the key has one. */

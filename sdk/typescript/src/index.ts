@@ -16,6 +16,7 @@ export { receiptWithKeyChain } from "./evidence/keychain.js";
 export { trustStorage } from "./proven/store.js";
 export { PlaintextError } from "./plaintexterror.js";
 export { NotErasedError, checkErasureReceipt } from "./subjects.js";
+export { parseAccountTerms } from "./terms.js";
 export { tracePath } from "./trace.js";
 export { parseTransferRecord } from "./transfer/parse.js";
 export { KeyHistory } from "./verify/keyhistory.js";
@@ -123,10 +124,12 @@ export type {
   TenantClosure,
   TenantOptions,
 } from "./tenants.js";
+export type { AccountTerms } from "./terms.js";
+export type { LimitOptions, TermsOptions, TermsReceipt } from "./termswrite.js";
 export type { Path, PathInput } from "./trace.js";
 export type { TransactOptions, TransactResult } from "./transact.js";
 export type { Transaction } from "./transaction.js";
-export type { ReserveOptions } from "./transfer/holds.js";
+export type { HoldCall, ReserveOptions, VoidOptions } from "./transfer/holds.js";
 export type { DeclineReason, HoldStep, TransferRecord } from "./transfer/parse.js";
 export type { Transfer, TransferAdd, TransferOptions } from "./transfer/request.js";
 export type { TransferResult } from "./transfer/result.js";

@@ -273,12 +273,12 @@ export function prepareBatch(
   return prepare(transport, request, context, (fields) => parseBatchClaim(fields, ops));
 }
 
-export function encodeBatch(ops: readonly Operation[]): Uint8Array {
+function encodeBatch(ops: readonly Operation[]): Uint8Array {
   return toBytes(`{"ops":[${ops.map((op) => encodeOperation(op)).join()}]}`);
 }
 
 /** Parses the receipt of a batch, and throws unless it fits the operations. */
-export function parseBatchClaim(fields: Fields, ops: readonly Operation[]): Claim {
+function parseBatchClaim(fields: Fields, ops: readonly Operation[]): Claim {
   const count = BigInt(countWrites(ops));
   if (fields.uint("count") !== count)
     throw new ProtocolError("the receipt does not match the batch");
@@ -290,7 +290,8 @@ export function parseBatchClaim(fields: Fields, ops: readonly Operation[]): Clai
   return { ...claim, balances: adds > 0 ? claim.balances : undefined };
 }
 
-function prepare(
+/** Returns a function that sends the request of a write, and parses its receipt with `parse`. */
+export function prepare(
   transport: Transport,
   request: Request,
   context: Context,
@@ -303,12 +304,17 @@ function prepare(
     const isProven = wantsProof || request.isProven;
     return transport.send({ ...request, path, write, isProven }, context, async (exchange) => {
       const fields = Fields.parse(await exchange.bytes(MAX_RECEIPT_BYTES));
-      const [answer, state] = ["answer", "state"].map((name) =>
-        fields.has(name) ? fromByteString(fields.base64(name)) : undefined,
-      );
       const consistency = fields.has("consistency") ? fields.hashes("consistency") : [];
       const replayed = exchange.response.headers.get("x-scribe-replayed") === "1";
-      return { ...parse(fields), consistency, answer, state, replayed };
+      return { ...parse(fields), ...parseProofs(fields), consistency, replayed };
     });
   };
+}
+
+/** Returns the proofs that came with one or more receipts. */
+export function parseProofs(fields: Fields): Pick<Claim, "answer" | "state"> {
+  const [answer, state] = ["answer", "state"].map((name) =>
+    fields.has(name) ? fromByteString(fields.base64(name)) : undefined,
+  );
+  return { answer, state };
 }

@@ -31,13 +31,14 @@ export function serializable<T>(result: T): T {
 
 /**
  * Is like `JSON.parse`, but a number without a fraction or exponent becomes a bigint. So does one
- * such as `9007199254740993.0`, which a number would round.
+ * such as `9007199254740993.0`, which a number would round. With `onlyRounded`, an integer that
+ * fits a number stays one.
  */
-export function parseExactly(text: string): unknown {
+export function parseExactly(text: string, onlyRounded = false): unknown {
   const convert = (value: Json): unknown => {
     if (value instanceof JsonNumber) {
-      const isInteger = !/[.e]/i.test(value.text) || isRoundedInteger(value.text);
-      return isInteger ? BigInt(value.text.split(".")[0]) : Number(value.text);
+      const isBigint = (!onlyRounded && !/[.e]/i.test(value.text)) || isRoundedInteger(value.text);
+      return isBigint ? BigInt(value.text.split(".")[0]) : Number(value.text);
     }
     if (value instanceof Map)
       return Object.fromEntries([...value].map(([name, member]) => [name, convert(member)]));

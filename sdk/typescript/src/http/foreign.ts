@@ -55,6 +55,8 @@ const FORMS: [string, Form][] = [
   ["/v1/kv/", hasField("seq")],
   ["/v1/erasable/", hasField("seq")],
   ["/v1/batch", hasField("first_seq", "tree_size")],
+  ["/v1/transfers", hasField("outcome", "results")],
+  ["/v1/terms/", hasField("seq")],
   ["/v1/stream", hasField("seq", "first_seq", "tree_size", "detail")],
   ["/v1/idempotency/", hasField("first_seq")],
   ["/v1/index", hasField("entries", "indexes")],

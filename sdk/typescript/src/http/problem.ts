@@ -9,6 +9,7 @@ import {
   ForbiddenError,
   type Problem,
   RuleViolatedError,
+  STATE_REJECTIONS,
   ServerError,
   UnauthenticatedError,
   UnprovableError,
@@ -152,7 +153,8 @@ function newServerError(detail: string, problem: Problem): ServerError {
 }
 
 function classOf({ status, code }: Problem): typeof ServerError {
-  if (ADD_REJECTIONS.some((known) => known === code)) return AddRejectedError;
+  const isAboutAdd = [...ADD_REJECTIONS, ...STATE_REJECTIONS].some((known) => known === code);
+  if (isAboutAdd) return AddRejectedError;
   if (code === "rule_violated") return RuleViolatedError;
   const classes = { 401: UnauthenticatedError, 403: ForbiddenError, 412: ConditionFailedError };
   return (classes as Partial<Record<number, typeof ServerError>>)[status] ?? ServerError;

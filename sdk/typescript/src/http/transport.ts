@@ -145,7 +145,7 @@ interface Write extends Tracking {
 }
 
 export interface Request {
-  method?: "PUT" | "POST" | "DELETE";
+  method?: "PUT" | "POST" | "PATCH" | "DELETE";
   path: string;
   headers?: Record<string, string>;
   body?: Uint8Array;

@@ -100,20 +100,6 @@ export async function isAddJustified(
   // A busy key changes faster than its versions could be searched, so the rejection names one.
   const seq = since === undefined ? since : max(since - 1n, rejection.seq ?? -1n);
   const record = await selectRecord(prover, key, { seq }, context);
-  return isAddJustifiedBy(prover, rejection, ops, record, context);
-}
-
-/** Is like `isAddJustified`, given the proven version of the add's key before the batch. */
-export async function isAddJustifiedBy(
-  prover: Using<"plain" | "erasures">,
-  rejection: AddRejectedError,
-  ops: readonly Operation[],
-  record: LedgerRecord | undefined,
-  context: Context,
-): Promise<boolean> {
-  const { addition } = ops[ops.length - 1];
-  if (!addition) return false;
-  const earlier = selectEarlierWrites(ops);
   const added = earlier.reduce((sum, op) => sum + (op.addition?.amount ?? 0n), 0n);
   const expected = rejection.balance === undefined ? undefined : rejection.balance - added;
   let before = await readBalance(prover, record, expected, context);

@@ -55,7 +55,8 @@ export async function isJustified(
   }
   for (let seq: bigint | undefined; ;) {
     const record = await selectRecord(prover, op.key, { seq }, context);
-    if (isCondition ? !holds(op, record) : op.op === "delete" && record?.op !== "put") {
+    const needsVersion = op.op === "delete" || op.ifExists;
+    if (isCondition ? !holds(op, record) : needsVersion && record?.op !== "put") {
       rejection.seq = record?.seq;
       return true;
     }

@@ -3,7 +3,6 @@ import { hashValue, sha256 } from "../base/sha256.js";
 import {
   InconclusiveError,
   OutcomeUnknownError,
-  type ServerError,
   UnprovenWriteError,
   VerificationError,
   check,
@@ -14,7 +13,8 @@ import type { ValueUpload } from "../http/upload.js";
 import { type Operation, hasCondition, isEncrypted } from "../operation.js";
 import { envelopeOf } from "../verify/envelope.js";
 import { verifyPortable } from "../verify/inclusion.js";
-import type { Claim, Send, WriteKey } from "../writes.js";
+import type { LedgerRecord } from "../verify/record.js";
+import { type Claim, type Send, type WriteKey, countWrites } from "../writes.js";
 import { type Digest, expectedLeaf, isCommitted, proveAppended } from "./appended.js";
 import { type AttachedProofs, chooseForConditions, requestProofs } from "./attached.js";
 import { proveSums, settleAdds } from "./balances.js";
@@ -28,20 +28,29 @@ import { ignoreIfRetired } from "./retired.js";
 import { isMissingProof, repeatUntilProven } from "./unproven.js";
 import { type KeyProver, selectAll } from "./versions.js";
 
-export interface CheckedWrite {
+/** The proven version of each key before a write. */
+export type Preceding = ReadonlyMap<ByteString, LedgerRecord | undefined>;
+
+/** What a receipt is compared with. */
+export interface RequestedWrite {
   ops: readonly Operation[];
   key: WriteKey;
   prove: boolean;
   upload?: ValueUpload;
+  /** The keys without an operation whose preceding versions `checkProven` needs. */
+  otherKeys?: readonly ByteString[];
+  /** Makes the caller's own checks of a proven write, given its entries. */
+  checkProven?: (records: LedgerRecord[], preceding: Preceding) => void | Promise<void>;
+}
+
+export interface CheckedWrite extends RequestedWrite {
   send: Send;
-  /** Set if the write was first sent in a list. */
-  pending?: PendingWrite;
-  /** The proofs that the list has requested, if the write has its result from there. */
-  proofs?: AttachedProofs;
-  /** Replaces `send` and its verification, once a receipt has arrived without a proof. */
-  resend?: () => Promise<Claim>;
-  /** Reports whether the caller proves a rejection itself, by reading the key. */
-  isProvenByCaller?: (rejection: ServerError) => boolean;
+}
+
+/** What the client knew before it first sent a write, and the proofs that it has requested. */
+export interface Sent {
+  pending: PendingWrite;
+  proofs: AttachedProofs;
 }
 
 export function digestOf({ value }: Operation): Digest {
@@ -55,15 +64,14 @@ export function digestOf({ value }: Operation): Digest {
  * server has claimed that the write was applied or rejected.
  */
 export function sendChecked(prover: Prover, write: CheckedWrite, context: Context): Promise<Claim> {
-  const { upload, resend } = write;
+  const { upload } = write;
   let claim: Claim | undefined;
   const send: Send = async (proofs) => {
     // If the value cannot be sent twice, only the proof of its receipt is requested again.
     if (!claim || !upload || upload.canRepeat()) claim = await write.send(proofs);
     return claim;
   };
-  const attempt = () =>
-    claim && resend ? resend() : sendAndVerify(prover, { ...write, send }, context);
+  const attempt = () => sendAndVerify(prover, { ...write, send }, context);
   return repeatUntilProven(prover.transport, attempt, context);
 }
 
@@ -73,24 +81,14 @@ async function sendAndVerify(
   context: Context,
 ): Promise<Claim> {
   const { ops, key, prove, upload, send } = write;
-  const writes = ops.filter((op) => op.op !== "check");
-  const isProven = prove || writes.some((op) => op.subject);
-  const digests =
-    writes.length === 1 ? [await digestOfOne(writes[0])] : isProven ? writes.map(digestOf) : [];
-  const keys = prove ? dependentKeys(ops) : [];
+  const digests = await digestWrites(write);
   // A batch of only checks is a read.
-  if (writes.length === 0) await prover.trust.load(context);
-  if (prove && !write.pending) await prover.transport.clearFirstEndpoint(context);
-  const proofs = write.proofs ?? (await requestProofs(prover, prove, keys.length > 0, context));
-  const pending = write.pending ?? beginWrite(prover, key);
-  const unknown = (cause: unknown, Class = OutcomeUnknownError) => {
-    forgetLostEntries(prover, pending);
-    prover.known.own.markUnsettled(pending);
-    if (cause instanceof OutcomeUnknownError) return cause;
-    return writes.length > 0
-      ? new Class(toText(key.idempotencyKey), proofFailure(cause))
-      : proofFailure(cause);
-  };
+  if (countWrites(ops) === 0) await prover.trust.load(context);
+  if (prove) await prover.transport.clearFirstEndpoint(context);
+  const hasDependentKeys = prove && dependentKeys(write).length > 0;
+  const proofs = await requestProofs(prover, prove, hasDependentKeys, context);
+  const pending = beginWrite(prover, key);
+  const unknown = (cause: unknown) => toUnknown(prover, write, pending, cause);
 
   // If the current state allows a rejected write, it is sent once more. The client then knows a
   // recent checkpoint, and a state since that checkpoint must justify a second rejection.
@@ -100,7 +98,6 @@ async function sendAndVerify(
       claim = await send(proofs.query);
     } catch (error) {
       if (!isRejection(error)) throw error instanceof OutcomeUnknownError ? unknown(error) : error;
-      if (write.isProvenByCaller?.(error)) throw error;
       if (upload && !upload.canRepeat()) since ??= pending.known;
       try {
         await prover.trust.load(context);
@@ -116,7 +113,22 @@ async function sendAndVerify(
       throw error;
     }
   }
+  return verifyClaim(prover, write, { pending, proofs }, claim, context, digests);
+}
 
+/** Verifies the receipt of a write, and adds its verdicts. If that fails, the outcome is unknown. */
+export async function verifyClaim(
+  prover: Prover,
+  write: RequestedWrite,
+  { pending, proofs }: Sent,
+  claim: Claim,
+  context: Context,
+  digests?: Digest[],
+): Promise<Claim> {
+  const { ops, key, prove, upload } = write;
+  const writes = ops.filter((op) => op.op !== "check");
+  const keys = prove ? dependentKeys(write) : [];
+  digests ??= await digestWrites(write);
   try {
     const settled = claim.balances
       ? settleAdds(writes, claim.balances, key.idempotencyKey)
@@ -141,7 +153,7 @@ async function sendAndVerify(
         context,
       );
     verifyReceipt(prover, pending, ops, digests[0], claim);
-    if (isProven || (writes.length === 1 && isEncrypted(writes[0], claim.encrypted))) {
+    if (needsEntries(write) || (writes.length === 1 && isEncrypted(writes[0], claim.encrypted))) {
       const { seq, time, encrypted } = claim;
       const shown = await proofs.acceptEntries(claim);
       const appended = settled
@@ -169,6 +181,7 @@ async function sendAndVerify(
         const preceding = await provePreceding(prover, keys, claim, proofs, context);
         await proveConditions(prover, ops, seq, preceding, context);
         await proveSums(prover, settled, preceding, context);
+        await write.checkProven?.(records, preceding);
         // Each condition has the first choice, or a fallback that is at least as strong.
         const hasConditions = keys.length > 0 || ops.some((op) => op.range);
         claim.signed = hasConditions && !!chooseForConditions(prover.access)?.guarantee.signed;
@@ -176,12 +189,41 @@ async function sendAndVerify(
     }
   } catch (error) {
     const isUnproven = prove && isMissingProof(error, context);
-    throw unknown(error, isUnproven ? UnprovenWriteError : OutcomeUnknownError);
+    const Class = isUnproven ? UnprovenWriteError : OutcomeUnknownError;
+    throw toUnknown(prover, write, pending, error, Class);
   }
   const written = writes.map((op) => op.key);
   if (written.length > 0) prover.known.own.record(pending, written, claim);
   else prover.known.own.size = max(prover.known.own.size, claim.seq);
   return claim;
+}
+
+/** Notes that a write is unsettled, and returns the error of its call. */
+function toUnknown(
+  prover: Using<"known" | "trust">,
+  { ops, key }: RequestedWrite,
+  pending: PendingWrite,
+  cause: unknown,
+  Class = OutcomeUnknownError,
+): unknown {
+  forgetLostEntries(prover, pending);
+  prover.known.own.markUnsettled(pending);
+  if (cause instanceof OutcomeUnknownError) return cause;
+  return countWrites(ops) > 0
+    ? new Class(toText(key.idempotencyKey), proofFailure(cause))
+    : proofFailure(cause);
+}
+
+/** Reports whether the client proves entries of a write, whatever its receipt says. */
+function needsEntries({ ops, prove }: RequestedWrite): boolean {
+  return prove || ops.some((op) => op.subject);
+}
+
+/** Returns the digests of a write's values, if its verification needs them. */
+async function digestWrites(write: RequestedWrite): Promise<Digest[]> {
+  const writes = write.ops.filter((op) => op.op !== "check");
+  if (writes.length === 1) return [await digestOfOne(writes[0])];
+  return needsEntries(write) ? writes.map(digestOf) : [];
 }
 
 /** Notes what the client knows before it first sends a write. The trust state must be loaded. */
@@ -193,9 +235,9 @@ export function beginWrite(
 }
 
 /** Returns the keys whose preceding versions decide the result of a write. */
-function dependentKeys(ops: readonly Operation[]): ByteString[] {
+function dependentKeys({ ops, otherKeys = [] }: RequestedWrite): ByteString[] {
   const dependent = ops.filter((op) => !op.range && (op.addition ?? hasCondition(op)));
-  return [...new Set(dependent.map((op) => op.key))];
+  return [...new Set([...dependent.map((op) => op.key), ...otherKeys])];
 }
 
 /** Checks that an entry names the access key as its writer, once a proof has shown that name. */

@@ -3,11 +3,14 @@
 
 import { type Addition, type Balance, applyAddition, hasCommitment } from "../balance.js";
 
+type Bounds = Pick<Addition, "min" | "max">;
+
 /** What an applied record claims. The adds are in the record's order. */
 export interface Claimed {
   time: bigint;
   principal: string;
-  adds: (Addition & { key: string; ifExists: boolean })[];
+  /** `stated` has the bounds that this call gives the add, which can differ from the record's. */
+  adds: (Addition & { key: string; ifExists: boolean; stated?: Bounds })[];
 }
 
 /** A proven entry after a record. A balance is undefined if the server has not provided it. */
@@ -50,5 +53,8 @@ function evaluateAdd(add: Claimed["adds"][number], { key, balance, previous }: F
   if (!isAllowed) return "contradicted";
   if (previous === undefined) return "unproven";
   if (previous === null && add.ifExists) return "contradicted";
-  return applyAddition(previous ?? 0n, add) === balance ? "proven" : "contradicted";
+  if (applyAddition(previous ?? 0n, add) !== balance) return "contradicted";
+  // The earlier call may have had other bounds, but a proxy may also have removed this call's.
+  const { min = balance, max = balance } = add.stated ?? {};
+  return min <= balance && balance <= max ? "proven" : "unproven";
 }

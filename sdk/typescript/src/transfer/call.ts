@@ -1,12 +1,30 @@
-// The calls `transfer`, `transferMany`, `reserve`, `capture` and `void`.
+// The calls `transfer`, `transferMany`, `reserve`, `capture` and `void`:
+// docs/reference/format/transfer.md#lists-in-the-clients.
 
 import type { CallOptions } from "../base/async.js";
 import type { Data } from "../base/bytes.js";
-import { InvalidArgumentError, checkArgument, isControlFlow } from "../errors.js";
+import {
+  InvalidArgumentError,
+  OutcomeUnknownError,
+  ServerError,
+  UnprovenWriteError,
+  VerificationError,
+  checkArgument,
+  isControlFlow,
+} from "../errors.js";
+import { isTemporary } from "../http/outcome.js";
 import { checkArray, checkOptions } from "../options.js";
+import { repeatUntilProven } from "../proven/unproven.js";
+import { Combiner } from "./combiner.js";
 import { Failures } from "./failures.js";
-import { type ReserveOptions, closeHold, parseClosing, parseReservation } from "./holds.js";
-import type { TransferLedger } from "./ledger.js";
+import {
+  type HoldCall,
+  type ReserveOptions,
+  type VoidOptions,
+  parseHoldCall,
+  toRecordedAdds,
+} from "./holds.js";
+import { type Settled, type TransferLedger, unwrap } from "./ledger.js";
 import {
   type Transfer,
   type TransferAdd,
@@ -15,21 +33,20 @@ import {
   parseTransfer,
 } from "./request.js";
 import { type Decided, type TransferResult, toResult, toUnknown } from "./result.js";
-import { Rounds, submit } from "./rounds.js";
-import { Combiners, Sender } from "./sender.js";
+import { Submission, sendTransfers, verifyResults } from "./send.js";
+import { toLists, toUndecidedKey } from "./wire.js";
 
 const MAX_TRANSFERS = 10_000;
+
+type Result = Settled<Decided>;
 
 /** Runs the transfers of one client. */
 export class Transfers {
   // Transfers without a subject share no request with those that depend on the key store.
-  private readonly plain: Combiners;
-  private readonly erasable: Combiners;
+  private readonly plain = new Combiner(this.share.bind(this));
+  private readonly erasable = new Combiner(this.share.bind(this));
 
-  constructor(private readonly ledger: TransferLedger) {
-    this.plain = new Combiners(ledger);
-    this.erasable = new Combiners(ledger);
-  }
+  constructor(private readonly ledger: TransferLedger) {}
 
   async runOne(
     key: Data,
@@ -38,15 +55,13 @@ export class Transfers {
   ): Promise<TransferResult> {
     checkOptions(options, ["data", "subject", "signal"]);
     const { signal, ...content } = options;
-    const request = parseTransfer({ key, adds, ...content });
-    return this.runSingle(request, signal, (sender) => submit(sender, request));
+    return this.runSingle(parseTransfer({ key, adds, ...content }), signal);
   }
 
   async reserve(key: Data, debit: TransferAdd, options: ReserveOptions): Promise<TransferResult> {
     checkOptions(options, ["timeoutMs", "data", "subject", "signal"]);
-    const { signal, timeoutMs, ...content } = options;
-    const request = parseReservation(key, debit, timeoutMs, content);
-    return this.runSingle(request, signal, (sender) => submit(sender, request));
+    const { signal, ...content } = options;
+    return this.runSingle(parseHoldCall({ hold: "reserve", key, debit, ...content }), signal);
   }
 
   async capture(
@@ -56,59 +71,149 @@ export class Transfers {
   ): Promise<TransferResult> {
     checkOptions(options, ["data", "subject", "signal"]);
     const { signal, ...content } = options;
-    const closing = parseClosing("capture", key, adds, content);
-    return this.runSingle(closing.request, signal, (sender) => closeHold(sender, closing));
+    return this.runSingle(parseHoldCall({ hold: "capture", key, adds, ...content }), signal);
   }
 
-  async void(key: Data, options: CallOptions): Promise<TransferResult> {
-    checkOptions(options, ["signal"]);
-    const closing = parseClosing("void", key, [], {});
-    return this.runSingle(closing.request, options.signal, (sender) => closeHold(sender, closing));
+  async void(key: Data, options: VoidOptions): Promise<TransferResult> {
+    checkOptions(options, ["data", "signal"]);
+    const { signal, data } = options;
+    return this.runSingle(parseHoldCall({ hold: "void", key, data }), signal);
   }
 
-  async runMany(transfers: readonly Transfer[], options: CallOptions): Promise<TransferResult[]> {
+  async runMany(
+    transfers: readonly (Transfer | HoldCall)[],
+    options: CallOptions,
+  ): Promise<TransferResult[]> {
     checkOptions(options, ["signal"]);
     checkArray("transfers", transfers);
     checkArgument(transfers.length <= MAX_TRANSFERS, "a call can have at most 10,000 transfers");
-    const requests = Array.from(transfers, (transfer, i) => {
-      try {
-        return parseTransfer(transfer);
-      } catch (error) {
-        if (!(error instanceof InvalidArgumentError)) throw error;
-        throw new InvalidArgumentError(`transfer ${i}: ${error.message}`);
-      }
-    });
-    const results = await this.withSender(options.signal, undefined, (sender) =>
-      new Rounds(sender).run(requests),
-    );
-    for (const settled of results) {
-      if ("error" in settled && isControlFlow(settled.error)) throw settled.error;
-    }
-    return results.map((settled) =>
-      "error" in settled ? toUnknown(settled.error) : toResult(settled.value),
-    );
-  }
+    const submissions = Array.from(transfers, parseListed);
 
-  /** Runs a call that can share its requests with concurrent ones. */
-  private async runSingle(
-    { erasable }: TransferRequest,
-    signal: AbortSignal | undefined,
-    decide: (sender: Sender) => Promise<Decided>,
-  ): Promise<TransferResult> {
-    const combiners = erasable ? this.erasable : this.plain;
-    return toResult(await this.withSender(signal, combiners, decide));
-  }
-
-  private async withSender<T>(
-    signal: AbortSignal | undefined,
-    combiners: Combiners | undefined,
-    run: (sender: Sender) => Promise<T>,
-  ): Promise<T> {
-    const failures = new Failures(this.ledger.transport, signal);
+    const results: TransferResult[] = [];
+    const undecided = new Set<string>();
+    const failures = new Failures(this.ledger.transport, options.signal);
     try {
-      return await run(new Sender(this.ledger, failures, combiners));
+      for (const list of toLists(submissions)) {
+        const settled = await this.decide(list, undecided, failures);
+        for (const [i, result] of settled.entries()) {
+          if ("value" in result) {
+            results.push(toResult(result.value));
+            continue;
+          }
+          const error = list[i].toError(result.error);
+          if (isControlFlow(error)) throw error;
+          results.push(toUnknown(error));
+          markUndecided(undecided, list[i].request);
+        }
+      }
     } finally {
       failures.close();
     }
+    return results;
   }
+
+  /** Runs a call that can share its request with concurrent ones. */
+  private async runSingle(
+    request: TransferRequest,
+    signal: AbortSignal | undefined,
+  ): Promise<TransferResult> {
+    const submission = new Submission(request);
+    const combiner = request.erasable ? this.erasable : this.plain;
+    const sendAlone = async () => {
+      const failures = new Failures(this.ledger.transport, signal);
+      const [result] = await this.decide([submission], undefined, failures).finally(failures.close);
+      return result;
+    };
+    try {
+      return toResult(unwrap(await combiner.run(submission, sendAlone, signal)));
+    } catch (error) {
+      throw submission.toError(error);
+    }
+  }
+
+  /**
+   * Decides the transfers of one request, and repeats those whose proof is missing. With `undecided`,
+   * the request is a list, and its response adds to that set. It returns failures, and never throws.
+   */
+  private async decide(
+    submissions: Submission[],
+    undecided: Set<string> | undefined,
+    failures: Failures,
+  ): Promise<Result[]> {
+    const { ledger } = this;
+    const { context } = failures;
+    if (failures.isStopped) return submissions.map(() => ({ error: context.signal?.reason }));
+
+    const fields = undecided && (undecided.size > 0 ? { undecided: [...undecided] } : {});
+    const results = new Map<Submission, Result>();
+    const listOpen = () => submissions.filter((submission) => !results.has(submission));
+    const attempt = async () => {
+      const open = listOpen();
+      const received = await sendTransfers(ledger, open, fields, context);
+      for (const key of received.undecided) undecided?.add(key);
+      const verified = await Promise.all(verifyResults(ledger, open, received, failures));
+      for (const [i, result] of verified.entries()) {
+        if (!isUnproven(result)) results.set(open[i], result);
+      }
+      const unproven = verified.find(isUnproven);
+      if (unproven) throw unproven.error;
+    };
+
+    try {
+      await repeatUntilProven(ledger.transport, attempt, context);
+    } catch (error) {
+      failures.stop(error instanceof OutcomeUnknownError ? error.cause : error);
+      for (const submission of listOpen()) results.set(submission, { error });
+    }
+    return submissions.map((submission) => results.get(submission) as Result);
+  }
+
+  /** Sends the transfers of concurrent calls in lists, once. A call without a result continues alone. */
+  private share(submissions: Submission[], signal: AbortSignal): Promise<Result | undefined>[] {
+    const { ledger } = this;
+    const { transport } = ledger;
+    // The signal ends with the group, so nothing remains to be closed.
+    const failures = new Failures(transport, signal);
+    const oneAttempt = { signal, endpoint: transport.endpoints.indexOf(transport.current) };
+    return toLists(submissions).flatMap((list) => {
+      if (list.length === 1) return Promise.resolve(undefined);
+      // The calls have no order, so a rejected one need not keep another from being declined.
+      const verified = sendTransfers(ledger, list, { skip_rejected: true }, oneAttempt).then(
+        (received) => verifyResults(ledger, list, received, failures),
+      );
+      return list.map(async (_, i) => {
+        const result = await (await verified)[i];
+        return "value" in result || isOwnFailure(result.error) ? result : undefined;
+      });
+    });
+  }
+}
+
+function parseListed(transfer: Transfer | HoldCall, index: number): Submission {
+  try {
+    const isStep = "hold" in Object(transfer);
+    const request = isStep ? parseHoldCall(transfer as HoldCall) : parseTransfer(transfer as Transfer);
+    return new Submission(request);
+  } catch (error) {
+    if (!(error instanceof InvalidArgumentError)) throw error;
+    throw new InvalidArgumentError(`transfer ${index}: ${error.message}`);
+  }
+}
+
+/** Keeps later transfers from being declined for money that a repetition of this one may bring. */
+function markUndecided(undecided: Set<string>, request: TransferRequest): void {
+  undecided.add(toUndecidedKey(request.key));
+  for (const { key } of toRecordedAdds(request)) undecided.add(key);
+}
+
+function isUnproven(result: Result): result is { error: UnprovenWriteError } {
+  return "error" in result && result.error instanceof UnprovenWriteError;
+}
+
+/** Reports whether a failure in a shared request is final, because no other call can have caused it. */
+function isOwnFailure(error: unknown): boolean {
+  if (error instanceof ServerError)
+    return error.status < 500 && !isTemporary(error) && error.code !== "earlier_undecided";
+  const cause = error instanceof OutcomeUnknownError ? error.cause : error;
+  return cause instanceof VerificationError;
 }

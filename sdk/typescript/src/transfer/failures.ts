@@ -1,4 +1,4 @@
-// How a failure affects the rest of a list: docs/reference/format/transfer.md#failures.
+// How a failure affects the rest of a list: docs/reference/format/transfer.md#lists-in-the-clients.
 
 import { onAbort } from "../base/async.js";
 import {
@@ -22,8 +22,6 @@ const STORE_OUTAGES = ["cold_unavailable", "key_store_unavailable"];
 
 /** Runs the requests of one list, and remembers their failures. It must be closed. */
 export class Failures {
-  /** Set once the key store has been unavailable. */
-  keyStoreError?: UnavailableError;
   private readonly controller = new AbortController();
   /** Its signal aborts when the caller's does, or when the cluster or the client cannot work. */
   readonly context: Context = { signal: this.controller.signal };
@@ -39,6 +37,11 @@ export class Failures {
   /** Whether no further request is sent. */
   get isStopped(): boolean {
     return this.controller.signal.aborted;
+  }
+
+  /** Prevents further requests. The transfers that were not sent get an error with this cause. */
+  stop(cause: unknown): void {
+    this.controller.abort(isControlFlow(cause) ? cause : causedByAnother(cause));
   }
 
   /** Runs a step, and returns its error instead of throwing it. */
@@ -67,15 +70,11 @@ export class Failures {
   }
 
   private remember(cause: unknown): void {
-    if (isControlFlow(cause)) this.controller.abort(cause);
     // The outage has had its retries, which would otherwise be multiplied by the number of transfers.
     if (isStoreOutage(cause)) this.context.finalCodes = STORE_OUTAGES;
-    if (hasCode(responseOf(cause), "key_store_unavailable")) {
-      this.keyStoreError ??= causedByAnother(cause);
-    }
     const isUntrusted =
       cause instanceof VerificationError && this.transport.suspects.areAllDistrusted;
-    if (isUntrusted || isAboutCluster(cause)) this.controller.abort(causedByAnother(cause));
+    if (isControlFlow(cause) || isUntrusted || isAboutCluster(cause)) this.stop(cause);
   }
 }
 

@@ -7,10 +7,9 @@ export interface TransferLedger {
   transport: Transport;
   reader: Reader;
   prover?: Prover;
-  commitAdds: boolean;
 }
 
-/** The result of one batch or read, which fails independently of the others. */
+/** The result of one transfer or read, which fails independently of the others. */
 export type Settled<T> = { value: T } | { error: unknown };
 
 /** Returns the value of a result, or throws its error. */
@@ -18,6 +17,3 @@ export function unwrap<T>(settled: Settled<T>): T {
   if ("error" in settled) throw settled.error;
   return settled.value;
 }
-
-/** Reads something for several transfers from a client's `source`, and returns a result for each. */
-export type SharedRead<S, T, R> = (source: S, items: T[], context: Context) => Promise<R[]>;

@@ -1,15 +1,23 @@
 // The only parser of a transfer's record: docs/reference/format/transfer.md#the-record.
 
 import { type Addition, balanceOf } from "../balance.js";
-import { toExactText } from "../base/bytes.js";
-import { serializable } from "../base/serialize.js";
+import { type Data, toExactText, toText } from "../base/bytes.js";
+import { hasRoundedInteger, parseExactly, serializable } from "../base/serialize.js";
 import type { Entry } from "../entry.js";
 import { checkArgument } from "../errors.js";
 
 export const RECORD_TYPE = "application/json;kind=transfer";
 export const HELD_SUFFIX = "+held";
 export const MAX_TIMEOUT_MS = 100 * 365 * 24 * 60 * 60 * 1000;
-const DECLINE_CODES = ["bound_violated", "integer_overflow", "key_not_found", "voided"] as const;
+const DECLINE_CODES = [
+  "account_closed",
+  "account_frozen",
+  "bound_violated",
+  "integer_overflow",
+  "key_not_found",
+  "voided",
+] as const;
+const BOUND_SOURCES = ["request", "terms", "rules"] as const;
 const HOLD_ACTIONS = ["reserve", "capture", "void"] as const;
 const SALT = /^[0-9a-f]{32}$/i;
 
@@ -17,6 +25,7 @@ const SALT = /^[0-9a-f]{32}$/i;
 export interface RequestedAdd extends Addition {
   key: string;
   ifExists: boolean;
+  force: boolean;
 }
 
 /** Why a transfer was declined. With `voided`, a hold was voided before its reservation arrived. */
@@ -26,6 +35,10 @@ export interface DeclineReason {
   key: string;
   /** The balance before that add, if there was one. */
   balance?: bigint;
+  /** With `bound_violated`: the bound that the add has broken. Records of 0.10.0 lack it. */
+  bound?: bigint;
+  /** Whether that bound is from the request, the account's terms or the book's rules. */
+  source?: (typeof BOUND_SOURCES)[number];
 }
 
 /** Marks a record as a step of a hold. */
@@ -45,6 +58,18 @@ export interface TransferRecord {
   /** Undefined if the transfer was applied. */
   reason?: DeclineReason;
   hasSubject: boolean;
+  /** Set for a decline that `scribe reconcile` has copied. Its reason held in the lost region. */
+  restored: boolean;
+  /**
+   * Undefined if the transfer has no data, or has a subject. An integer that a number would round
+   * is a bigint.
+   */
+  data?: unknown;
+}
+
+/** A record with the salt of the call that has written it. Its data may have rounded numbers. */
+export interface StoredRecord extends TransferRecord {
+  salt: string;
 }
 
 type Members = Partial<Record<string, unknown>>;
@@ -57,11 +82,27 @@ export function parseTransferRecord(entry: Entry): TransferRecord | undefined {
   if (entry.contentType !== RECORD_TYPE || entry.subjectId) return undefined;
   // A watcher that took this for a foreign value would miss a payment.
   checkArgument(entry.value !== undefined, `entry ${entry.seq} was read without its value`);
-  return serializable(parseRecord(entry.value));
+  const stored = parseRecord(entry.value);
+  if (!stored) return undefined;
+  const { outcome, hold, adds, reason, hasSubject, restored } = stored;
+  const record = serializable({ outcome, hold, adds, reason, hasSubject, restored });
+  // The data is added last, because it can be too deep for `serializable`.
+  return Object.assign(record, { data: toExactData(stored, toText(entry.value)) });
+}
+
+/** Returns a record's data without rounded integers, unless its text is too deep for that. */
+function toExactData({ data }: StoredRecord, text: string): unknown {
+  if (data === undefined || !hasRoundedInteger(text)) return data;
+  try {
+    return serializable((parseExactly(text, true) as Members).data);
+  } catch (error) {
+    if (error instanceof SyntaxError) return data;
+    throw error;
+  }
 }
 
 /** Returns the record in an entry, or undefined for a foreign value. */
-export function parseEntry({ contentType, subjectId, value }: Entry): TransferRecord | undefined {
+export function parseEntry({ contentType, subjectId, value }: Entry): StoredRecord | undefined {
   return contentType === RECORD_TYPE && !subjectId ? parseRecord(value) : undefined;
 }
 
@@ -71,11 +112,12 @@ export function isEarlyVoid({ reason }: TransferRecord): boolean {
 }
 
 /** Returns the record in a value with RECORD_TYPE and no subject, or undefined for a foreign value. */
-export function parseRecord(value: Uint8Array | undefined): TransferRecord | undefined {
+export function parseRecord(value: Data | undefined): StoredRecord | undefined {
+  const text = typeof value === "string" ? value : value && toExactText(value);
   try {
     // JSON.parse keeps the last of two fields with one name, and accepts data of any depth. It
     // rounds numbers, but those of a record are strings.
-    return toRecord(JSON.parse((value && toExactText(value)) ?? ""));
+    return toRecord(JSON.parse(text ?? ""));
   } catch (error) {
     if (error instanceof SyntaxError) return undefined;
     throw error;
@@ -88,19 +130,22 @@ export function firstAddSeq({ hasSubject }: TransferRecord, recordSeq: bigint): 
   return recordSeq + (hasSubject ? 2n : 1n);
 }
 
-function toRecord(json: unknown): TransferRecord {
+function toRecord(json: unknown): StoredRecord {
   const fields = toMembers(json);
   checkRule(Array.isArray(fields.adds));
   const adds = fields.adds.map(toAdd);
   const hasSubject = toFlag(fields.has_subject);
   const reason = isOmitted(fields.reason) ? undefined : toReason(fields.reason);
-  checkRule(SALT.test(toString(fields.salt)));
-  checkRule(!hasSubject || isOmitted(fields.data));
+  const restored = toFlag(fields.restored);
+  const salt = toString(fields.salt);
+  checkRule(SALT.test(salt));
+  const data = fields.data ?? undefined;
+  checkRule(!hasSubject || data === undefined);
   const outcome = reason ? "declined" : "applied";
   checkRule(fields.outcome === outcome);
 
   const hold = isOmitted(fields.hold) ? undefined : toHold(fields.hold);
-  const record: TransferRecord = { outcome, hold, adds, reason, hasSubject };
+  const record: StoredRecord = { outcome, hold, adds, reason, hasSubject, restored, data, salt };
   if (isEarlyVoid(record)) {
     checkRule(hold?.action === "void" && adds.length === 0);
     return record;
@@ -116,7 +161,7 @@ function checkReservation({ adds }: TransferRecord): void {
   const [debit, held] = adds;
   checkRule(debit.amount < 0n && held.amount === -debit.amount);
   checkRule(held.key === debit.key + HELD_SUFFIX);
-  checkRule(held.min === undefined && held.max === undefined && !held.ifExists);
+  checkRule(held.min === undefined && held.max === undefined && !held.ifExists && !held.force);
 }
 
 function checkClosing({ hold, adds, reason }: TransferRecord): void {
@@ -145,16 +190,26 @@ function toAdd(json: unknown): RequestedAdd {
   const fields = toMembers(json);
   const [amount, min, max] = [fields.amount, fields.min, fields.max].map(toInteger);
   checkRule(amount !== undefined);
-  return { key: toString(fields.key), amount, min, max, ifExists: toFlag(fields.if_exists) };
+  const [ifExists, force] = [fields.if_exists, fields.force].map(toFlag);
+  return { key: toString(fields.key), amount, min, max, ifExists, force };
 }
 
-function toReason(json: unknown): DeclineReason {
+/** Parses the reason of a decline, or throws a SyntaxError. */
+export function toReason(json: unknown): DeclineReason {
   const fields = toMembers(json);
   const code = DECLINE_CODES.find((known) => known === fields.code);
   checkRule(code);
-  const balance = toInteger(fields.balance);
+  const [balance, bound] = [fields.balance, fields.bound].map(toInteger);
+  const sourceName = toString(fields.source ?? "");
+  const source = BOUND_SOURCES.find((known) => known === sourceName);
   if (code === "voided") return { code, key: "" };
-  return { code, key: toString(fields.key), ...(balance !== undefined && { balance }) };
+  return {
+    code,
+    key: toString(fields.key),
+    ...(balance !== undefined && { balance }),
+    ...(bound !== undefined && { bound }),
+    ...(source && { source }),
+  };
 }
 
 function toMembers(json: unknown): Members {

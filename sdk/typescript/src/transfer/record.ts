@@ -1,144 +1,150 @@
-// Writes the record of a transfer, and compares a stored one with a request:
-// docs/reference/format/transfer.md#the-record.
+// Compares a request with stored values: docs/reference/format/transfer.md#the-same-content.
 
-import { toExactText } from "../base/bytes.js";
+import { type Data, toExactText } from "../base/bytes.js";
 import { type Json, isSameJson, parseJson } from "../base/json.js";
-import { compare, toKey } from "../base/keyrange.js";
+import { compare } from "../base/keyrange.js";
 import { type Entry, checkReadable } from "../entry.js";
-import { JSON_TYPE, type Operation, newOperation } from "../operation.js";
-import { randomKey } from "../writes.js";
 import { parseStoredJson } from "./deep.js";
-import {
-  type DeclineReason,
-  RECORD_TYPE,
-  type HoldStep,
-  type RequestedAdd,
-  type TransferRecord,
-  isEarlyVoid,
-  parseEntry,
-} from "./parse.js";
-import { type TransferRequest, findOwnDecline } from "./request.js";
+import { toClosingAdds, toRecordedAdds } from "./holds.js";
+import { type RequestedAdd, type StoredRecord, isEarlyVoid, parseEntry } from "./parse.js";
+import { type TransferRequest, isClosing, sumOf } from "./request.js";
 
-/** What a stored value means for a request. */
-export type Verdict =
-  | { outcome: "applied_before"; record: TransferRecord }
-  | { outcome: "declined"; reason: DeclineReason }
-  | { outcome: "conflict" };
+const ADD_FIELDS = ["key", "amount", "min", "max", "ifExists", "force"] as const;
 
-const CONFLICT: Verdict = { outcome: "conflict" };
-
-/** Returns the batch that applies a transfer. The record is first, and the adds are last. */
-export function toApplyingBatch(request: TransferRequest): Operation[] {
-  const adds = request.adds.map(({ key, ifExists, ...addition }) => ({
-    ...newOperation("add", toKey(key), "", { ifExists }),
-    addition,
-  }));
-  return [...toPuts(request, findOwnDecline(request)), ...adds];
+/** The live values under the `key`, the `recordKey` and the data's key of a request. */
+export interface StoredValues {
+  first?: Entry;
+  closing?: Entry;
+  data?: Entry;
 }
 
-/** Returns the batch that records a decline. The record is first. */
-export function toDecliningBatch(request: TransferRequest, reason: DeclineReason): Operation[] {
-  return toPuts(request, reason);
+/** The outcome that an earlier call has given a request, and the value that shows it. */
+export type Verdict = { entry: Entry } & (
+  | { outcome: "conflict"; record?: StoredRecord }
+  | { outcome: "declined"; record: StoredRecord }
+  /** `adds` are the request's, with those that its hold implies. */
+  | { outcome: "applied_before"; record: StoredRecord; adds: RequestedAdd[] }
+);
+
+/**
+ * Returns what the stored values mean for a request, or undefined if no call has decided it. It
+ * throws if the data is unreadable for now.
+ */
+export function findVerdict(
+  request: TransferRequest,
+  { first, closing, data }: StoredValues,
+): Verdict | undefined {
+  if (!first) return undefined;
+  const record = parseEntry(first);
+  if (!record) return { outcome: "conflict", entry: first };
+
+  const action = request.hold?.action;
+  const isVoidOfDeclined = action === "void" && record.hold && record.reason;
+  // An early void could not know the content of its reservation.
+  const isVoidedReservation = action === "reserve" && isEarlyVoid(record);
+  if (isVoidOfDeclined || isVoidedReservation) return { outcome: "declined", entry: first, record };
+  if (!isClosing(request))
+    return compareContent(request, toRecordedAdds(request), first, record, data);
+
+  const opensHold = record.hold?.action === "reserve" && !record.reason;
+  if (!opensHold) return { outcome: "conflict", entry: first, record };
+  if (!closing) return undefined;
+  const adds = toClosingAdds(record.adds, request.adds);
+  const exceedsHold = adds[1].amount < 0n;
+  const closed = parseEntry(closing);
+  if (!closed || exceedsHold) return { outcome: "conflict", entry: closing, record: closed };
+  return compareContent(request, adds, closing, closed, data);
 }
 
-function toPuts({ key, adds, hold, data, erasable }: TransferRequest, reason?: DeclineReason) {
-  const fields = JSON.stringify({
-    outcome: reason ? "declined" : "applied",
-    hold: hold && encodeHold(hold),
-    adds: adds.map(encodeAdd),
-    reason: reason && {
-      code: reason.code,
-      key: reason.key || undefined,
-      balance: reason.balance?.toString(),
-    },
-    has_subject: erasable && true,
-  });
-  const hasData = !erasable && data !== "null";
-  const dataField = hasData ? `,"data":${data}` : "";
-  const value = `${fields.slice(0, -1)}${dataField},"salt":"${randomKey()}"}`;
-  const options = { contentType: RECORD_TYPE, ifAbsent: true, noSubject: true };
-  const record = newOperation("put", key, value, options);
-  if (!erasable) return [record];
-  const dataOptions = { contentType: JSON_TYPE, ifAbsent: true, subject: erasable.subject };
-  return [record, newOperation("put", erasable.key, wrapData(data), dataOptions)];
+/** Reports whether a record with the text `value` has exactly what a request asks for. */
+export function isExactRecord(
+  request: TransferRequest,
+  record: StoredRecord,
+  value: Data | undefined,
+): boolean {
+  if (!hasSameHold(request, record) || record.hasSubject !== !!request.erasable) return false;
+  if (!record.hasSubject && !hasData(record, value, request.data)) return false;
+  if (!isClosing(request)) return isExactAdds(record.adds, toRecordedAdds(request));
+  if (isEarlyVoid(record)) return true;
+  const [, rest, ...payments] = record.adds;
+  return isExactAdds(payments, request.adds) && sumOf(record.adds) === 0n && rest.amount >= 0n;
 }
 
-/** The wrapper keeps a field of the data from being taken for a field of a record. */
-function wrapData(data: string): string {
+/** Returns the value of the data's entry. No field of the data can be taken for one of a record. */
+export function wrapData(data: string): string {
   return `{"data":${data}}`;
 }
 
-function encodeHold({ action, timeoutMs }: HoldStep) {
-  return { action, timeout: timeoutMs && String(timeoutMs / 1000) };
+/** Sorts adds by their keys. The adds to one key keep their order. */
+export function sortByKey<A extends { key: string }>(adds: A[]): A[] {
+  return adds.toSorted((a, b) => compare(a.key, b.key));
 }
 
-function encodeAdd({ key, amount, min, max, ifExists }: RequestedAdd) {
-  return {
-    key,
-    amount: amount.toString(),
-    min: min?.toString(),
-    max: max?.toString(),
-    if_exists: ifExists || undefined,
-  };
-}
-
-/**
- * Compares a request with the value under its key. `dataEntry` is the live version of the data's
- * key, if the request has a subject. It throws if that is unreadable for now.
- */
-export function evaluateRecord(
+function compareContent(
   request: TransferRequest,
-  stored: Entry,
-  dataEntry?: Entry,
+  adds: RequestedAdd[],
+  entry: Entry,
+  record: StoredRecord,
+  dataEntry: Entry | undefined,
 ): Verdict {
-  const record = parseEntry(stored);
-  if (!record) return CONFLICT;
-
-  const action = request.hold?.action;
-  const isVoidedReservation = action === "reserve" && isEarlyVoid(record);
-  const hasSameTerms =
-    action === record.hold?.action &&
-    request.hold?.timeoutMs === record.hold?.timeoutMs &&
-    hasSameAdds(record, request);
-  // An expiry is a void with data, and must count as the same void.
-  const isSameData = () =>
-    action === "void" ||
-    (record.hasSubject === !!request.erasable && hasSameData(request, stored, dataEntry));
-  const isSame = isVoidedReservation || (hasSameTerms && isSameData());
-  if (!isSame) return CONFLICT;
-  const { reason } = record;
-  return reason ? { outcome: "declined", reason } : { outcome: "applied_before", record };
+  const isSame =
+    hasSameHold(request, record) &&
+    isSameMoney(record.adds, adds) &&
+    hasSameData(request, record, entry, dataEntry);
+  if (!isSame) return { outcome: "conflict", entry, record };
+  if (record.reason) return { outcome: "declined", entry, record };
+  return { outcome: "applied_before", entry, record, adds };
 }
 
-function hasSameAdds(record: TransferRecord, request: TransferRequest): boolean {
-  // The sort is stable, so the adds to one key keep their order.
-  const [stored, requested] = [record, request].map(({ adds }) =>
-    adds.toSorted((a, b) => compare(a.key, b.key)),
-  );
-  const names = ["key", "amount", "min", "max", "ifExists"] as const;
+function hasSameHold({ hold }: TransferRequest, record: StoredRecord): boolean {
+  return hold?.action === record.hold?.action && hold?.timeoutMs === record.hold?.timeoutMs;
+}
+
+function isExactAdds(a: RequestedAdd[], b: RequestedAdd[]): boolean {
   return (
-    stored.length === requested.length &&
-    requested.every((add, i) => names.every((name) => add[name] === stored[i][name]))
+    a.length === b.length && a.every((add, i) => ADD_FIELDS.every((name) => add[name] === b[i][name]))
   );
 }
 
-function hasSameData(request: TransferRequest, stored: Entry, dataEntry?: Entry): boolean {
-  const { erasable } = request;
-  const data = parseJson(erasable ? wrapData(request.data) : request.data, "last");
-  if (!erasable) {
-    const fields = parseExactValue(stored);
-    return fields instanceof Map && isSameJson(data, fields.get("data") ?? null);
-  }
+function isSameMoney(a: RequestedAdd[], b: RequestedAdd[]): boolean {
+  const [left, right] = [a, b].map(sortByKey);
+  return (
+    left.length === right.length &&
+    left.every(({ key, amount }, i) => key === right[i].key && amount === right[i].amount)
+  );
+}
+
+function hasSameData(
+  { hold, erasable, data }: TransferRequest,
+  record: StoredRecord,
+  entry: Entry,
+  dataEntry: Entry | undefined,
+): boolean {
+  // An expiry is a void with data, and must count as the same void.
+  if (hold?.action === "void") return true;
+  if (record.hasSubject !== !!erasable) return false;
+  if (!erasable) return hasData(record, entry.value, data);
   // Data that is permanently gone cannot contradict the request.
   if (!dataEntry || dataEntry.erased || dataEntry.lost) return true;
   checkReadable(dataEntry);
-  return dataEntry.subject === erasable.subject && isSameJson(data, parseExactValue(dataEntry));
+  const wrapped = parseJson(wrapData(data), "last");
+  return (
+    dataEntry.subject === erasable.subject && isSameJson(wrapped, parseExactValue(dataEntry.value))
+  );
+}
+
+/** Reports whether a record with the text `value` has the same JSON value as its data. */
+function hasData(record: StoredRecord, value: Data | undefined, data: string): boolean {
+  if (record.data === undefined) return data === "null";
+  const fields = parseExactValue(value);
+  return fields instanceof Map && isSameJson(parseJson(data, "last"), fields.get("data"));
 }
 
 /** Parses a value of any depth without rounding its numbers. It returns undefined if it is not JSON. */
-function parseExactValue({ value }: Entry): Json | undefined {
+function parseExactValue(value: Data | undefined): Json | undefined {
+  const text = typeof value === "string" ? value : value && toExactText(value);
   try {
-    return parseStoredJson((value && toExactText(value)) ?? "");
+    return parseStoredJson(text ?? "");
   } catch (error) {
     if (error instanceof SyntaxError) return undefined;
     throw error;

@@ -8,9 +8,11 @@ import { toKey } from "../base/keyrange.js";
 import { InvalidArgumentError, checkArgument } from "../errors.js";
 import { checkSubject, stringify } from "../operation.js";
 import { checkArray, checkOptions } from "../options.js";
-import type { DeclineReason, HoldStep, RequestedAdd } from "./parse.js";
+import { randomKey } from "../writes.js";
+import type { HoldStep, RequestedAdd } from "./parse.js";
 
-const DATA_SUFFIX = "/data";
+export const DATA_SUFFIX = "/data";
+export const CLOSE_SUFFIX = "+close";
 const TOO_DEEP = "a transfer's data is nested too deeply";
 /** Matches a JSON escape of a backslash, of a surrogate pair or, in its group, of half a pair. */
 const ESCAPE = /\\\\|\\ud[89ab]..\\ud[c-f]..|(\\ud[89a-f]..)/gi;
@@ -21,6 +23,11 @@ export interface TransferAdd extends BalanceBounds {
   amount: Amount;
   /** Declines the transfer if the key has no live version, instead of counting it as 0. */
   ifExists?: boolean;
+  /**
+   * Lets a debit ignore a freeze and the account's minimum, but not `min`. The book's `force_by`
+   * must name the access key, unless that is an admin's.
+   */
+  force?: boolean;
 }
 
 /** One transfer of `transferMany`. */
@@ -37,18 +44,25 @@ export interface Transfer {
 
 export type TransferOptions = Pick<Transfer, "data" | "subject"> & CallOptions;
 
-/** A validated transfer. */
+/** A validated transfer, or step of a hold. */
 export interface TransferRequest {
+  /** For a step of a hold, the key of its reservation. */
   key: ByteString;
+  /** The key of the record, unless the request becomes an early void. */
+  recordKey: ByteString;
+  /** A reservation's debit, a capture's payments, or all adds of a transfer. */
   adds: RequestedAdd[];
   hold?: HoldStep;
   /** The data as JSON. */
   data: string;
   /** The subject, and the key of the entry that has the data. */
   erasable?: { subject: string; key: ByteString };
+  /** Identifies the call in all of its attempts. */
+  salt: ByteString;
 }
 
 export function parseTransfer(transfer: Transfer): TransferRequest {
+  checkOptions(transfer, ["key", "adds", "data", "subject"]);
   const request = parseFields(transfer);
   checkArgument(request.adds.length >= 2, "a transfer needs at least two adds");
   const sum = sumOf(request.adds);
@@ -60,36 +74,27 @@ export function sumOf(adds: RequestedAdd[]): bigint {
   return adds.reduce((total, add) => total + add.amount, 0n);
 }
 
-/** Reports whether a request is a capture or a void, for which a rejected add is no decline. */
-export function isClosing({ hold }: TransferRequest): boolean {
+/** Reports whether a request or a record is a capture or a void. */
+export function isClosing({ hold }: { hold?: HoldStep }): boolean {
   return hold !== undefined && hold.action !== "reserve";
 }
 
-/** Returns the reason that a request records by itself, if it voids a hold without a reservation. */
-export function findOwnDecline(request: TransferRequest): DeclineReason | undefined {
-  return isClosing(request) && request.adds.length === 0 ? { code: "voided", key: "" } : undefined;
-}
-
-/** Validates everything but the number and the sum of the adds, which a hold completes. */
-export function parseFields(transfer: Transfer): TransferRequest {
-  checkOptions(transfer, ["key", "adds", "data", "subject"]);
+/** Validates everything but the number and the sum of the adds, which depend on the hold. */
+export function parseFields(transfer: Transfer, hold?: HoldStep): TransferRequest {
   const key = toKey(transfer.key);
   checkArgument(!key.endsWith(DATA_SUFFIX), `a transfer's key must not end in ${DATA_SUFFIX}`);
+  const recordKey = isClosing({ hold }) ? ((key + CLOSE_SUFFIX) as ByteString) : key;
   checkArray("adds", transfer.adds);
   const adds = Array.from(transfer.adds, parseAdd);
-  const isAccount = adds.some((add) => toKey(add.key) === key);
+  const isAccount = adds.some((add) => [key, recordKey].includes(toKey(add.key)));
   checkArgument(!isAccount, "a transfer's key must differ from the keys of its adds");
   const data = encodeData(transfer.data);
+  const request = { key, recordKey, adds, hold, data, salt: randomKey() };
   // An unset variable must not store data that can never be erased.
-  if (!("subject" in transfer)) return { key, adds, data };
+  if (!("subject" in transfer)) return request;
   const subject = checkSubject(transfer.subject);
-  const dataKey = toKey(toData((key + DATA_SUFFIX) as ByteString));
-  return { key, adds, data, erasable: { subject, key: dataKey } };
-}
-
-/** Returns the key of a transfer's record and, if it has a subject, that of its data. */
-export function keysOf({ key, erasable }: TransferRequest): ByteString[] {
-  return erasable ? [key, erasable.key] : [key];
+  const dataKey = toKey(toData((recordKey + DATA_SUFFIX) as ByteString));
+  return { ...request, erasable: { subject, key: dataKey } };
 }
 
 function encodeData(data: unknown): string {
@@ -117,8 +122,12 @@ function isStackOverflow(error: unknown): boolean {
 }
 
 export function parseAdd(add: TransferAdd): RequestedAdd {
-  checkOptions(add, ["key", "amount", "min", "max", "ifExists"]);
+  checkOptions(add, ["key", "amount", "min", "max", "ifExists", "force"]);
   const key = toData(toKey(add.key));
   checkArgument(typeof key === "string", "the key of a transfer's add must be valid UTF-8");
-  return { key, ...toAddition(add.amount, add), ifExists: !!add.ifExists };
+  const addition = toAddition(add.amount, add);
+  const { force = false } = add;
+  checkArgument(typeof force === "boolean", "force must be true or false");
+  checkArgument(!force || addition.amount < 0n, "only a debit can be forced");
+  return { key, ...addition, ifExists: !!add.ifExists, force };
 }

@@ -32,7 +32,10 @@ type Outcomes =
   | ({ outcome: "declined"; reason: DeclineReason } & Recorded)
   /** The key has other content. `existing` is undefined if that is erased or unreadable. */
   | ({ outcome: "conflict"; existing?: Entry } & Recorded)
-  /** Only `transferMany` has this outcome. Repeat the transfer. */
+  /**
+   * Only `transferMany` has this outcome. Repeat the transfer. Unless `error` is an
+   * OutcomeUnknownError, this call has certainly not made it.
+   */
   | { outcome: "unknown"; error: Error };
 
 /** Lets a caller read any field without testing `outcome` first. */
@@ -48,11 +51,10 @@ export type TransferResult = WithAllFields<Outcomes>;
 export type Decided = Exclude<Outcomes, { outcome: "unknown" }>;
 
 /** Wraps a failure. The error has no idempotency key, because the record's key identifies the transfer. */
-export function toOutcomeUnknown(failure: unknown): { error: OutcomeUnknownError } {
+export function toOutcomeUnknown(failure: unknown): OutcomeUnknownError {
   const cause = failure instanceof OutcomeUnknownError ? failure.cause : failure;
-  if (failure instanceof UnprovenWriteError)
-    return { error: new UnprovenWriteError(undefined, cause) };
-  return { error: new OutcomeUnknownError(undefined, cause, "repeat the transfer") };
+  if (failure instanceof UnprovenWriteError) return new UnprovenWriteError(undefined, cause);
+  return new OutcomeUnknownError(undefined, cause, "repeat the transfer");
 }
 
 /** Returns the result of a transfer that has failed. */

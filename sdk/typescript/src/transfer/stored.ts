@@ -1,71 +1,85 @@
-// Takes the results of transfers from their records: steps 1 and 4 of
-// docs/reference/format/transfer.md#the-call.
+// Derives the outcome that another call has given a transfer from the stored values:
+// docs/reference/format/transfer.md#what-a-client-proves.
 
 import { type ByteString, toByteString } from "../base/bytes.js";
 import { Entry, type Listed } from "../entry.js";
-import { VerificationError } from "../errors.js";
+import { VerificationError, check } from "../errors.js";
 import type { Context } from "../http/transport.js";
+import type { Prover } from "../proven/prover.js";
 import type { Reader } from "../reader.js";
 import type { Finding } from "./amounts.js";
-import type { Settled } from "./ledger.js";
+import type { Failures } from "./failures.js";
+import { type Settled, unwrap } from "./ledger.js";
 import { type AppliedRecord, checkAmounts } from "./moved.js";
-import { type TransferRecord, firstAddSeq } from "./parse.js";
-import { evaluateRecord } from "./record.js";
-import { type TransferRequest, keysOf } from "./request.js";
-import { type Decided, toOutcomeUnknown } from "./result.js";
-import type { Sender } from "./sender.js";
+import { type DeclineReason, firstAddSeq } from "./parse.js";
+import { type Verdict, findVerdict, isExactRecord, sortByKey } from "./record.js";
+import type { TransferRequest } from "./request.js";
+import type { Decided } from "./result.js";
+import type { ClaimedResult } from "./wire.js";
 
 /** The live versions of some keys, from one state. */
-export type Versions = (Listed | undefined)[];
+type Versions = (Listed | undefined)[];
 
-/** Returns the result of each transfer, or undefined for one that has no record. */
-export async function readResults(
-  sender: Sender,
-  requests: TransferRequest[],
-): Promise<(Settled<Decided> | undefined)[]> {
-  const reads = await sender.read(readVersions, sender.ledger.reader, requests.map(keysOf));
-  return evaluateReads(sender, requests, reads);
+/** A result and, if an earlier call has applied the transfer, what its record claims. */
+interface Evaluated {
+  result: Decided;
+  applied?: AppliedRecord;
 }
 
-/** Is like `readResults`, for a caller that has already read the `keysOf` each request. */
-export async function evaluateReads(
-  sender: Sender,
+/** Proves the results of transfers that the node claims other calls to have decided. */
+export async function proveEarlierResults(
+  prover: Prover,
+  reader: Reader,
   requests: TransferRequest[],
-  reads: Settled<Versions>[],
-): Promise<(Settled<Decided> | undefined)[]> {
-  const { prover } = sender.ledger;
-  const applied: { index: number; result: Decided; record: AppliedRecord }[] = [];
-  const results: (Settled<Decided> | undefined)[] = [];
-  for (const [index, read] of reads.entries()) {
-    if ("error" in read) {
-      results.push(read);
-      continue;
-    }
-    const [record, data] = read.value;
-    const evaluated = record && evaluate(requests[index], record, data);
-    if (!evaluated || "error" in evaluated) {
-      results.push(evaluated);
-      continue;
-    }
-    const { result, claimed } = evaluated.value;
-    results.push({ value: result });
-    if (claimed) applied.push({ index, result, record: claimed });
-  }
-  if (!prover) return results;
-
-  const findings = await sender.read(
-    checkAmounts,
-    prover,
-    applied.map(({ record }) => record),
+  failures: Failures,
+): Promise<Settled<Decided>[]> {
+  const reads = await failures.readInHalves(requests, (part, context) =>
+    readVersions(reader, part.map(keysOf), context),
   );
-  for (const [i, { index, result }] of applied.entries()) {
-    results[index] = applyFinding(result, findings[i]);
-  }
-  return results;
+  const evaluated = reads.map((read, i): Settled<Evaluated> => {
+    try {
+      return { value: evaluate(requests[i], unwrap(read)) };
+    } catch (error) {
+      return { error };
+    }
+  });
+
+  const records = evaluated.flatMap((item) => ("value" in item && item.value.applied) || []);
+  const findings = await failures.readInHalves(records, (part, context) =>
+    checkAmounts(prover, part, context),
+  );
+  let next = 0;
+  return evaluated.map((item) => {
+    if ("error" in item) return item;
+    const { result, applied } = item.value;
+    return applied ? applyFinding(result, findings[next++]) : { value: result };
+  });
+}
+
+/** Adds the existing values to conflicts, for a client that does not verify. */
+export function readConflicts(
+  reader: Reader,
+  conflicts: ClaimedResult[],
+  failures: Failures,
+): Promise<Settled<Decided>[]> {
+  return failures.readInHalves(conflicts, async (part, context) => {
+    const keys = part.map(({ key }) => [key]);
+    const versions = await readVersions(reader, keys, context);
+    return versions.map(([listed], i): Decided => {
+      const { seq } = part[i].claim;
+      // A foreign value may have changed since the decision.
+      return listed?.record.seq === seq ? toConflict(new Entry(listed)) : { outcome: "conflict", seq };
+    });
+  });
+}
+
+/** Returns the keys whose values decide a request. The first two are equal unless it closes a hold. */
+function keysOf({ key, recordKey, erasable }: TransferRequest): ByteString[] {
+  return erasable ? [key, recordKey, erasable.key] : [key, recordKey];
 }
 
 /** Reads groups of keys from one state. */
-export async function readVersions(
+async function readVersions(
   reader: Reader,
   groups: ByteString[][],
   context: Context,
@@ -76,49 +90,54 @@ export async function readVersions(
   return groups.map((group) => group.map((key) => found.get(key)));
 }
 
-/** Returns the fields of a result that describe the entry under the transfer's key. */
-export function describeStored({
-  seq,
-  proven,
-  signed,
-}: Entry): Pick<Decided, "seq" | "proven" | "signed"> {
+function evaluate(request: TransferRequest, versions: Versions): Evaluated {
+  const [first, closing, data] = versions.map((listed) => listed && new Entry(listed));
+  const verdict = findVerdict(request, { first, closing, data });
+  check(verdict, "the server claims that the transfer is decided, but it has no record");
+  checkNotHidden(request, verdict);
+
+  const { outcome, entry, record } = verdict;
+  if (outcome === "conflict") return { result: toConflict(entry) };
+  const recorded = describeStored(entry);
+  if (outcome === "declined")
+    return { result: { outcome, ...recorded, reason: record.reason as DeclineReason } };
+
+  // Both lists have the same money, so sorting them pairs their adds.
+  const stated = sortByKey(verdict.adds);
+  const bounds = new Map(sortByKey(record.adds).map((add, i) => [add, stated[i]]));
+  const adds = record.adds.map((add) => ({
+    ...add,
+    key: toByteString(add.key),
+    stated: bounds.get(add),
+  }));
+  const { seq, time, principal } = (versions[entry === first ? 0 : 1] as Listed).record;
+  const applied = { time, principal, firstSeq: firstAddSeq(record, seq), adds };
+  return { result: { outcome, ...recorded }, applied };
+}
+
+/**
+ * Rejects a record that this call has written from an altered request, or whose decline would escape
+ * its proof. A proxy could otherwise present either as the record of another call.
+ */
+function checkNotHidden(request: TransferRequest, { outcome, entry, record }: Verdict): void {
+  if (record?.salt !== request.salt) return;
+  const isExact = outcome !== "conflict" && isExactRecord(request, record, entry.value);
+  check(isExact, "the record of this call does not match the request");
+  check(!record.reason || record.restored, "the server withholds the proof of this call's decline");
+}
+
+/** Returns the fields of a result that describe the entry which gives its outcome. */
+function describeStored({ seq, proven, signed }: Entry): Pick<Decided, "seq" | "proven" | "signed"> {
   return { seq, ...(proven && { proven }), ...(signed && { signed }) };
 }
 
-export function toConflict(stored: Entry): Decided {
+function toConflict(stored: Entry): Decided {
   const existing = stored.value !== undefined && { existing: stored };
   return { outcome: "conflict", ...describeStored(stored), ...existing };
 }
 
-/** Returns the result of a transfer and, if an earlier call has applied it, what its record claims. */
-function evaluate(
-  request: TransferRequest,
-  listed: Listed,
-  data: Listed | undefined,
-): Settled<{ result: Decided; claimed?: AppliedRecord }> {
-  const record = new Entry(listed);
-  let verdict;
-  try {
-    verdict = evaluateRecord(request, record, data && new Entry(data));
-  } catch (error) {
-    return toOutcomeUnknown(error);
-  }
-  if (verdict.outcome === "conflict") return { value: { result: toConflict(record) } };
-  const recorded = describeStored(record);
-  if (verdict.outcome !== "applied_before")
-    return { value: { result: { ...verdict, ...recorded } } };
-  const claimed = toApplied(verdict.record, listed);
-  return { value: { result: { outcome: verdict.outcome, ...recorded }, claimed } };
-}
-
-function toApplied(record: TransferRecord, listed: Listed): AppliedRecord {
-  const { seq, time, principal } = listed.record;
-  const adds = record.adds.map((add) => ({ ...add, key: toByteString(add.key) }));
-  return { time, principal, firstSeq: firstAddSeq(record, seq), adds };
-}
-
 function applyFinding(result: Decided, finding: Settled<Finding>): Settled<Decided> {
-  if ("error" in finding) return toOutcomeUnknown(finding.error);
+  if ("error" in finding) return finding;
   switch (finding.value) {
     case "proven":
       return { value: result };
@@ -126,7 +145,7 @@ function applyFinding(result: Decided, finding: Settled<Finding>): Settled<Decid
       return { value: { ...result, outcome: "applied_before", amountsUnproven: true } };
     case "contradicted": {
       const violation = `the balances after entry ${result.seq} contradict the transfer's record`;
-      return toOutcomeUnknown(new VerificationError(`verification failed: ${violation}`));
+      return { error: new VerificationError(`verification failed: ${violation}`) };
     }
   }
 }
