@@ -2,7 +2,7 @@
 
 import { type Bytes, EMPTY, toExactText, toText } from "../src/base/bytes.js";
 import { formatNanos } from "../src/base/time.js";
-import { stripCommitment } from "../src/balance.js";
+import { withoutCommitment } from "../src/evidence/amounts.js";
 import { type Item, erasureOf, fieldOf, numberIn } from "../src/evidence/fields.js";
 import { type Value, toNumber } from "../src/filter/value.js";
 import type { Row } from "../src/verify/document.js";
@@ -277,7 +277,7 @@ function showValue(row: Row, isExpanded: boolean): Content {
 }
 
 function showSummary({ record, subject }: Row): HTMLElement {
-  const [{ size, valueHash }, contentType] = [record, stripCommitment(plainTypeOf(record))];
+  const [{ size, valueHash }, contentType] = [record, withoutCommitment(plainTypeOf(record))];
   const type = contentType ? [", ", showBytes(contentType)] : [];
   const label = subject ? "SHA-256 of the encrypted value " : "SHA-256 ";
   const hash = element("div", "", element("small", "", label, element("code", "", valueHash)));

@@ -77,9 +77,8 @@ export function isCommitmentTo(request: ByteString, contentType: string): boolea
 }
 
 /** Removes a balance's commitment, which only an add can store. It keeps the account's terms. */
-export function stripCommitment<T extends string>(contentType: T): T {
-  if (!hasCommitment(contentType)) return contentType;
-  return contentType.replace(/;request=[^;]*/, "") as T;
+export function stripCommitment(contentType: string): string {
+  return hasCommitment(contentType) ? contentType.replace(/;request=[^;]*/, "") : contentType;
 }
 
 /** Reports whether a content type is that of a balance which commits to any request. */

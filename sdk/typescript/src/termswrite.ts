@@ -18,7 +18,14 @@ import {
   termsOf,
 } from "./terms.js";
 import type { LedgerRecord } from "./verify/record.js";
-import { type Claim, type Receipt, type Send, type WriteKey, prepare, toReceipt } from "./writes.js";
+import {
+  type Claim,
+  type Receipt,
+  type Send,
+  type WriteKey,
+  prepare,
+  toReceipt,
+} from "./writes.js";
 
 const BOUNDS = ["min", "max"] as const;
 const STATES = ["open", "frozen", "closed"] as const;

@@ -1,16 +1,18 @@
 // Holds and account rules, against a real node.
 
 import { randomUUID } from "node:crypto";
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout } from "node:timers/promises";
 import {
   AddRejectedError,
   Client,
-  ConditionFailedError,
   type Fetch,
+  type HoldCall,
   HoldExceededError,
   HoldNotFoundError,
   InvalidArgumentError,
+  OutcomeUnknownError,
   RuleViolatedError,
   type TransferAdd,
   type TransferResult,
@@ -49,8 +51,13 @@ const ledger = new Ledger().withErasure();
 let client: Client;
 beforeAll(async () => {
   await ledger.start();
-  writeFileSync(join(ledger.dir, "rules.json"), JSON.stringify(rules));
-  await ledger.scribe("accounts", "set", "rules.json");
+  const body = JSON.stringify(rules);
+  await fetch(`${ledger.url}/v1/accounts?new_book=node`, { method: "PUT", body });
+  const old = {
+    records: "old/transfers/",
+    accounts: [{ prefix: "old/a/", unit: "EUR", min: "0" }],
+  };
+  await fetch(`${ledger.url}/v1/accounts`, { method: "PUT", body: JSON.stringify(old) });
   client = new Client(ledger.url, { verify: ledger.key });
 });
 afterAll(() => ledger.remove());
@@ -65,7 +72,7 @@ beforeEach(async () => {
 });
 const STEPS = {
   reserve: (by: Client, timeoutMs = 60_000) =>
-    by.reserve(key, { key: ann, amount: -50, min: 0 }, { timeoutMs }),
+    by.reserve(key, { key: ann, amount: -50 }, { timeoutMs }),
   capture: (by: Client, options = {}) => by.capture(key, [{ key: shop, amount: 30 }], options),
   void: (by: Client) => by.void(key),
 };
@@ -79,20 +86,19 @@ function toAdds(adds: VectorAdd[] = []): TransferAdd[] {
   }));
 }
 
-async function expire(by: Client, key: string, adds?: VectorAdd[]): Promise<string> {
-  const record = { outcome: "applied", hold: { action: "void" }, adds, data: { expired: true } };
-  const value = JSON.stringify({ ...record, salt: randomUUID().replaceAll("-", "") });
-  const contentType = "application/json;kind=transfer";
-  try {
-    await by.batch([
-      { op: "put", key: `${key}+close`, value, contentType, ifAbsent: true },
-      ...toAdds(adds).map((add) => ({ op: "add", ...add }) as const),
-    ]);
-    return "applied";
-  } catch (error) {
-    if (error instanceof RuleViolatedError || error instanceof ConditionFailedError)
-      return "rejected";
-    throw error;
+/** Expires a hold as `scribe holds expire` does. With `waits`, it waits for the deadline. */
+async function expire(key: string, waits: boolean): Promise<string> {
+  for (;;) {
+    const body = JSON.stringify({ key, hold: { action: "expire" } });
+    const response = await fetch(`${ledger.url}/v1/transfers`, { method: "POST", body });
+    const { outcome, reason, code } = (await response.json()) as {
+      outcome?: string;
+      reason?: { code: string };
+      code: string;
+    };
+    if (code !== "hold_not_due" || !waits)
+      return reason ? `declined:${reason.code}` : (outcome ?? code);
+    await setTimeout(100);
   }
 }
 
@@ -102,8 +108,8 @@ function send(by: Client, key: string, call: VectorCall): Promise<TransferResult
   return call.action === "capture" ? by.capture(key, adds) : by.void(key);
 }
 
-async function runStep(by: Client, key: string, call: VectorCall): Promise<string> {
-  if (call.action === "expire") return expire(by, key, call.adds);
+async function runStep(by: Client, key: string, call: VectorCall, want: string): Promise<string> {
+  if (call.action === "expire") return expire(key, want === "applied");
   try {
     const { outcome, reason, proven, amountsUnproven } = await send(by, key, call);
     expect([!!proven, amountsUnproven]).toEqual([by === client, undefined]);
@@ -120,8 +126,8 @@ async function runOrder(by: Client, steps: Step[]): Promise<void> {
   const { key, opening, calls, balances } = loadAs(randomUUID());
   await by.transfer(`${key}/opening`, toAdds(opening));
   const seen: Step[] = [];
-  for (const [name] of steps) {
-    const result = await runStep(by, key, calls[name]);
+  for (const [name, want] of steps) {
+    const result = await runStep(by, key, calls[name], want);
     const entries = await by.getMany(balances);
     seen.push([name, result, entries.map((entry) => entry?.json<number>() ?? 0)]);
   }
@@ -143,19 +149,106 @@ test.each([
   ["capture", "void", true, "conflict"],
   ["void", "capture", true, "conflict"],
   ["capture", "capture", true, "applied_before"],
-] as const)(
-  "a %s comes between the read and the write of a %s",
-  async (first, second, isReserved, want) => {
+] as const)("a %s overtakes a %s", async (first, second, isReserved, want) => {
+  if (isReserved) await STEPS.reserve(client);
+  const overtaken: Fetch = async (url, init) => {
+    if (url.includes("/v1/transfers")) await STEPS[first](client);
+    return fetch(url, init);
+  };
+  const slow = new Client(ledger.url, { verify: ledger.key, fetch: overtaken });
+  expect((await STEPS[second](slow)).outcome).toBe(want);
+  expect((await client.get(`${ann}+held`))?.json() ?? 0).toBe(0);
+});
+
+/** Returns a verifying client that has made its first call, and the paths of its requests since. */
+async function counting(next: Fetch = fetch) {
+  const paths: string[] = [];
+  const count: Fetch = (url, init) => {
+    paths.push(new URL(url).pathname);
+    return next(url, init);
+  };
+  const counted = new Client(ledger.url, { verify: ledger.key, fetch: count });
+  await counted.get(key);
+  await counted.put(randomUUID(), "v", { prove: true });
+  paths.length = 0;
+  return [counted, paths] as const;
+}
+
+test.each([
+  ["capture", true, "applied"],
+  ["void", true, "applied"],
+  ["void", false, "declined"],
+  ["reserve", false, "applied"],
+] as const)("a %s takes one request (reserved: %s)", async (step, isReserved, outcome) => {
+  if (isReserved) await STEPS.reserve(client);
+  const [counted, paths] = await counting();
+  expect(await STEPS[step](counted)).toMatchObject({ outcome, proven: "current" });
+  expect(paths).toEqual(["/v1/transfers"]);
+});
+
+test("a list mixes transfers and steps of holds, in one request", async () => {
+  const reserve = (key: string, amount: number): HoldCall => ({
+    hold: "reserve",
+    key,
+    debit: { key: ann, amount: -amount },
+    timeoutMs: 60_000,
+  });
+  const adds = (amount: number) => [{ key: shop, amount }];
+  const [counted, paths] = await counting();
+  const results = await counted.transferMany([
+    reserve(key, 80),
+    reserve(`${key}/2`, 21),
+    { hold: "capture", key, adds: adds(30), data: 1, subject: key },
+    { key: `${key}/3`, adds: [{ key: ann, amount: -20 }, ...adds(20)] },
+    reserve(`${key}/4`, 50),
+    { hold: "void", key: `${key}/4`, data: { by: "ann" } },
+    { hold: "void", key: `${key}/5` },
+    reserve(`${key}/6`, 10),
+    { hold: "capture", key: `${key}/6`, adds: adds(11) },
+    { hold: "capture", key: `${key}/7`, adds: adds(1) },
+  ]);
+  expect(results.map(({ outcome }) => outcome).join(" ")).toBe(
+    "applied declined applied applied applied applied declined applied unknown unknown",
+  );
+  expect(paths).toEqual(["/v1/transfers"]);
+  expect(results[2].receipt).toMatchObject({ count: 5, balances: [0n, 70n, 30n] });
+  expect(results[8].error).toBeInstanceOf(HoldExceededError);
+  expect(results[9].error).toBeInstanceOf(HoldNotFoundError);
+});
+
+test.each([true, false])(
+  "a void stores its data, which is not compared (%s)",
+  async (isReserved) => {
     if (isReserved) await STEPS.reserve(client);
-    const overtaken: Fetch = async (url, init) => {
-      if (url.includes("/v1/batch")) await STEPS[first](client);
-      return fetch(url, init);
-    };
-    const slow = new Client(ledger.url, { verify: ledger.key, fetch: overtaken });
-    expect((await STEPS[second](slow)).outcome).toBe(want);
-    expect((await client.get(`${ann}+held`))?.json() ?? 0).toBe(0);
+    const data = { by: "ann", id: 2n ** 60n + 1n, count: 2 };
+    const first = await client.void(key, { data });
+    const [entry] = await collect(client.entries({ from: first.seq, limit: 1 }));
+    expect(parseTransferRecord(entry)?.data).toEqual(data);
+    expect(JSON.stringify(parseTransferRecord(entry))).toContain(`"id":"${data.id}"`);
+    const again = await client.void(key, { data: 2 });
+    expect([again.outcome, again.seq]).toEqual([
+      isReserved ? "applied_before" : "declined",
+      first.seq,
+    ]);
   },
 );
+
+test.each([
+  ["capture", '"amount":"30"', '"amount":"31"'],
+  ["capture", /"adds":.*"capture"/, '"hold":{"action":"void"'],
+  ["void", '"salt"', '"data":1,"salt"'],
+  ["reserve", '"timeout":60', '"timeout":61'],
+] as const)("a proxy cannot alter a %s: %s", async (step, from, to) => {
+  if (step !== "reserve") await STEPS.reserve(client);
+  const [altered] = await counting((url, init) => {
+    if (!url.includes("/v1/transfers")) return fetch(url, init);
+    const body = Buffer.from(init.body as Uint8Array).toString();
+    return fetch(url, { ...init, body: body.replace(from, to) });
+  });
+  const error = await failure(STEPS[step](altered));
+  expect(error).toBeInstanceOf(OutcomeUnknownError);
+  expect(error).toMatchObject({ cause: { name: "VerificationError" } });
+});
 
 test("records and statements name the step", async () => {
   await STEPS.reserve(client, 1500);
@@ -202,6 +295,10 @@ test("invalid calls send nothing", async () => {
     ...[add("a", 0), add("a+held", -1)].map((debit) => mute.reserve("k", debit, { timeoutMs: 1 })),
     ...[[], [add("a", -1), add("b", 1)], [add("b+held", 1)]].map((adds) => mute.capture("k", adds)),
     ...["k+close", "k/data", "k".repeat(4086)].map((name) => mute.void(name)),
+    mute.capture("k", [add("k+close", 1)]),
+    mute.void("k", { subject: "ann" } as never),
+    mute.transferMany([{ hold: "void", key: "k", adds: [] } as HoldCall]),
+    mute.transferMany([{ hold: "expire", key: "k" } as never]),
   ];
   for (const error of await Promise.all(calls.map(failure)))
     expect(error).toBeInstanceOf(InvalidArgumentError);
@@ -220,18 +317,22 @@ test("holds need a book", async () => {
 test("a broken rule is a definite rejection", async () => {
   const describe = (error: unknown) =>
     error instanceof RuleViolatedError ? [error.rule, error.key] : error;
+  // The node does not decide this book, so each debit must state its minimum.
+  const [id, payer] = ["old/transfers/1", "old/a/ann"];
   const pay = (bounds = {}) => [
-    { key: ann, amount: -1, ...bounds },
-    { key: shop, amount: 1 },
+    { key: payer, amount: -1, ...bounds },
+    { key: "old/a/shop", amount: 1 },
   ];
-  expect(describe(await failure(client.transfer(key, pay())))).toEqual(["minimum", ann]);
+  expect(describe(await failure(client.transfer(id, pay())))).toEqual(["minimum", payer]);
 
   const [broken, valid] = await client.transferMany([
-    { key, adds: pay() },
-    { key: `${key}/2`, adds: pay({ min: 0 }) },
+    { key: id, adds: pay() },
+    { key: `${id}/2`, adds: [payer, payer].map((key) => ({ key, amount: 0 })) },
   ]);
-  expect([describe(broken.error), valid.outcome]).toEqual([["minimum", ann], "applied"]);
-  expect((await client.transfer(key, pay({ min: 0 }))).outcome).toBe("applied");
+  expect([describe(broken.error), valid.outcome]).toEqual([["minimum", payer], "applied"]);
+  const { reason } = await client.transfer(id, pay({ min: 0 }));
+  expect(reason).toMatchObject({ code: "bound_violated", bound: 0n, source: "request" });
+  expect(await failure(client.freezeAccount(payer))).toMatchObject({ rule: "decided_by" });
 
   expect(describe(await failure(client.add(ann, 1)))).toEqual(["transfers_only", ann]);
   const writer = client.writer();

@@ -19,7 +19,7 @@ import {
   VerificationError,
 } from "scribe-ledger";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
-import { evaluateRecord, toApplyingBatch, toDecliningBatch } from "../dist/transfer/record.js";
+import { findVerdict } from "../dist/transfer/record.js";
 import { parseFields } from "../dist/transfer/request.js";
 import { Ledger, collect, jsonOnly, loadVectors, problemOf } from "./harness.js";
 
@@ -29,8 +29,7 @@ const failure = (call: Promise<unknown>) => call.catch((error: unknown) => error
 const outcomesOf = (results: TransferResult[]) => results.map(({ outcome }) => outcome);
 const repeat = <T>(count: number, item: T) => Array<T>(count).fill(item);
 
-const LIST = "/v1/stream";
-const BATCH = "/v1/batch";
+const ROUTE = "/v1/transfers";
 
 let admin: Client;
 beforeAll(async () => {
@@ -50,10 +49,10 @@ type Step = (
   init: RequestInit,
 ) => Promise<Response>;
 
-/** Returns a fetch that passes each of the first writes to its own step. */
+/** Returns a fetch that passes each of the first requests of transfers to its own step. */
 function scripted(...steps: Step[]): Fetch {
   return (url, init) => {
-    const step = /\/v1\/(?:batch|stream)/.test(url) && steps.shift();
+    const step = url.includes(ROUTE) && steps.shift();
     if (!step) return fetch(url, init);
     return step((changes) => fetch(url, { ...init, signal: null, ...changes }), init);
   };
@@ -66,12 +65,11 @@ const loseResponse: Step = async (send, init) => {
   return loseRequest(send, init);
 };
 
-function respond(status: number, problem: { code: string; op_index?: number }): Step {
+function respond(status: number, problem: { code: string }): Step {
   const headers = { "content-type": "application/problem+json" };
   return () => Promise.resolve(new Response(problemOf(problem.code, problem), { status, headers }));
 }
 
-/** Replaces text in a request. In a list, the replacement must have the same length. */
 function alterRequest(from: string, to: string): Step {
   return (send, { body }) => {
     const text = Buffer.from(body as Uint8Array).toString("latin1");
@@ -87,6 +85,24 @@ function alterResponse(from: string, to: string): Step {
     expect(text).toContain(from);
     return new Response(Buffer.from(text.replace(from, to), "latin1"), response);
   };
+}
+
+interface Listed {
+  results?: Record<string, unknown>[];
+}
+
+/** Passes the first result of a response to `edit`. */
+function editResult(edit: (result: Record<string, unknown>) => void, step = pass): Step {
+  return async (send, init) => {
+    const body = (await (await step(send, init)).json()) as Listed & Record<string, unknown>;
+    edit(body.results?.[0] ?? body);
+    return Response.json(body);
+  };
+}
+
+/** Replaces the result of the first transfer of a list with a problem. */
+function withProblem(status: number, code: string): Step {
+  return editResult((result) => (result.problem = JSON.parse(problemOf(code, { status }))));
 }
 
 let [serial, id, ann, shop] = [0, "", "", ""];
@@ -114,11 +130,17 @@ const balance = async (key: string) => (await admin.get(key))?.json<number>();
 interface RecordVector {
   name: string;
   request: {
-    adds: { key: string; amount: string; min?: string; max?: string; if_exists?: boolean }[];
+    adds: {
+      key: string;
+      amount: string;
+      min?: string;
+      max?: string;
+      if_exists?: boolean;
+      force?: boolean;
+    }[];
     data: string;
     hold?: { action: HoldStep["action"]; timeout?: string };
   };
-  is_written?: boolean;
   content_type: string;
   record: string;
   want: string;
@@ -126,12 +148,13 @@ interface RecordVector {
 }
 
 function toAdds({ request }: RecordVector): TransferAdd[] {
-  return request.adds.map(({ key, amount, min, max, if_exists }) => ({
+  return request.adds.map(({ key, amount, min, max, if_exists, force }) => ({
     key,
     amount: BigInt(amount),
     ...(min && { min: BigInt(min) }),
     ...(max && { max: BigInt(max) }),
     ifExists: if_exists,
+    force,
   }));
 }
 
@@ -142,27 +165,33 @@ const others = recordVectors.filter((v) => !ofHolds.includes(v));
 
 test.each(ofHolds)("vector: $name", (vector) => {
   const { hold, data } = vector.request;
-  const request = parseFields({ key: "t", adds: toAdds(vector), data: JSON.parse(data) });
-  request.hold = hold && {
-    action: hold.action,
-    timeoutMs: Number(hold.timeout) * 1000 || undefined,
-  };
-  const value = new TextEncoder().encode(vector.record);
-  const stored = { contentType: vector.content_type, value };
-  const verdict = evaluateRecord(request, stored as never);
-  expect(verdict.outcome).toBe(vector.want);
-  const reason = verdict.outcome === "declined" ? verdict.reason : undefined;
+  const step = hold && { action: hold.action, timeoutMs: Number(hold.timeout) * 1000 || undefined };
+  // The vector has all adds of the record, and a request only those that its caller gives.
+  const all = toAdds(vector);
+  const closesHold = !!step && step.action !== "reserve" && all.length > 0;
+  const adds = closesHold ? all.slice(2) : all.slice(0, step && 1);
+  const request = parseFields({ key: "t", adds, data: JSON.parse(data) }, step);
+  const toEntry = (text: string, contentType = "application/json;kind=transfer") =>
+    ({ contentType, value: new TextEncoder().encode(text) }) as never;
+  const stored = toEntry(vector.record, vector.content_type);
+  const reserved = closesHold && [
+    { key: all[1].key, amount: String(all[0].amount) },
+    { key: all[0].key, amount: String(-all[0].amount) },
+  ];
+  const reservation = { outcome: "applied", hold: { action: "reserve", timeout: "1" } };
+  const first = JSON.stringify({ ...reservation, adds: reserved, salt: "0".repeat(32) });
+  const values = closesHold ? { first: toEntry(first), closing: stored } : { first: stored };
+
+  const verdict = findVerdict(request, values);
+  expect(verdict?.outcome).toBe(vector.want);
+  const reason = verdict?.outcome === "declined" ? verdict.record.reason : undefined;
   const shown = reason && {
     ...reason,
     key: reason.key || undefined,
     balance: reason.balance?.toString(),
+    bound: reason.bound?.toString(),
   };
   expect(shown).toEqual(vector.reason);
-  if (!vector.is_written) return;
-
-  const [put] = reason ? toDecliningBatch(request, reason) : toApplyingBatch(request);
-  const dropSalt = (text: string) => text.replace(/"salt":"\w+"/, "");
-  expect(dropSalt(Buffer.from(put.value).toString())).toBe(dropSalt(vector.record));
 });
 
 test.each(others)("vector: $name", async (vector) => {
@@ -276,6 +305,7 @@ test("an invalid transfer is rejected before anything is sent", async () => {
     { adds: [...pay(1), { key: shop, amount: 0, min: undefined }] },
     { adds: [...pay(1), { key: shop, amount: 0, ifAbsent: true } as TransferAdd] },
     { adds: [...pay(1), { key: new Uint8Array([255]), amount: 0 }] },
+    { adds: [...pay(1), { key: shop, amount: 0, force: true }] },
     { subject: undefined },
     { data: () => 1 },
     { data: deep },
@@ -332,7 +362,7 @@ describe.each(["unverified", "admin", "tenant", "wallet"])("%s", (kind) => {
   const proven = verifies ? "current" : undefined;
   const signed = kind === "tenant" || undefined;
   /** The reads of a redelivery: its record, the entries after it, and their preceding versions. */
-  const reads = verifies ? 3 : 1;
+  const reads = verifies ? 3 : 0;
   const notABalance = kind === "wallet" ? "forbidden" : "not_an_integer";
   const connect = (fetch?: Fetch, options?: ClientOptions) =>
     new Client(ledger.url, {
@@ -359,7 +389,7 @@ describe.each(["unverified", "admin", "tenant", "wallet"])("%s", (kind) => {
     await admin.add(ann, 100);
     const [client, requests] = await counting();
     const first = await client.transfer(id, pay(70), { data: { order: 7n } });
-    expect(requests()).toEqual([BATCH]);
+    expect(requests()).toEqual([ROUTE]);
     const { seq } = first;
     expect(first).toEqual({ outcome: "applied", seq, proven, signed, receipt: expect.anything() });
     expect(first.receipt).toMatchObject({ firstSeq: seq, count: 3, balances: [30n, 70n] });
@@ -385,10 +415,12 @@ describe.each(["unverified", "admin", "tenant", "wallet"])("%s", (kind) => {
     expect(await balance(ann)).toBe(30);
   });
 
-  test("a decline outlasts a top-up", async () => {
+  test("a decline takes one request, and outlasts a top-up", async () => {
     await admin.add(ann, 30);
-    const first = await connect().transfer(id, pay(70));
-    const reason = { code: "bound_violated", key: ann, balance: 30n };
+    const [client, requests] = await counting();
+    const first = await client.transfer(id, pay(70));
+    expect(requests()).toEqual([ROUTE]);
+    const reason = { code: "bound_violated", key: ann, balance: 30n, bound: 0n, source: "request" };
     expect(first).toEqual({
       outcome: "declined",
       seq: (await admin.get(id))?.seq,
@@ -427,14 +459,24 @@ describe.each(["unverified", "admin", "tenant", "wallet"])("%s", (kind) => {
     expect(outcomesOf(results).sort()).toEqual(["applied", ...repeat(3, "applied_before")]);
   });
 
-  test("a decline yields to a call that has applied the transfer meanwhile", async () => {
-    const overtake: Step = async (send) => {
-      await admin.add(ann, 70);
-      await admin.transfer(id, pay(70));
-      return send();
-    };
-    const result = await connect(scripted(pass, overtake)).transfer(id, pay(70));
-    expect(result.outcome).toBe("applied_before");
+  test("a redelivery may state other bounds", async () => {
+    await admin.add(ann, 100);
+    const client = connect();
+    await client.transfer(id, pay(70));
+    const again = (min: number) =>
+      client.transfer(id, [{ key: ann, amount: -70, min }, pay(70)[1]]);
+    const results = [await again(30), await again(31)];
+    expect(outcomesOf(results)).toEqual(repeat(2, "applied_before"));
+    expect(results.map((r) => r.amountsUnproven)).toEqual([undefined, verifies || undefined]);
+  });
+
+  test("a record's key need not be UTF-8", async () => {
+    const key = new Uint8Array([...Buffer.from(id), 255]);
+    const results = await connect().transferMany(
+      [1, 1, 2].map((data) => ({ key, adds: pay(0), data })),
+    );
+    expect(outcomesOf(results)).toEqual(["applied", "applied_before", "conflict"]);
+    expect(results[2].existing?.keyBytes).toEqual(key);
   });
 
   test("an erasure leaves the outcome, and a redelivery creates no new subject key", async () => {
@@ -456,12 +498,11 @@ describe.each(["unverified", "admin", "tenant", "wallet"])("%s", (kind) => {
 
     const eraser = kind === "tenant" ? client : admin;
     await eraser.erase(subject);
-    const [redeliverer, requests] = await counting();
+    const redeliverer = connect();
     expect(outcomesOf(await redeliverer.transferMany(both))).toEqual([
       "applied_before",
       "declined",
     ]);
-    expect(requests()).not.toContain(LIST);
     expect(await outcomeWith({ ...options, data: 1 })).toBe("applied_before");
     expect(await outcomeWith(options, 7)).toBe("conflict");
     expect(await eraser.describeSubject(subject)).toMatchObject({ liveKeys: 0 });
@@ -491,29 +532,28 @@ describe.each(["unverified", "admin", "tenant", "wallet"])("%s", (kind) => {
     expect(await balance(shop)).toBe(140);
   });
 
-  test("an altered attempt whose response is lost leaves the outcome unknown", async () => {
-    const alter = alterRequest('"amount":"0"', '"amount":"1"');
-    const step: Step = (send, init) => loseResponse(() => alter(send, init), init);
-    await expect(connect(scripted(step)).transfer(id, pay(0))).rejects.toMatchObject({
-      name: "OutcomeUnknownError",
-      cause: { code: "idempotency_mismatch" },
-    });
-  });
+  test("a rejection is certain only if no earlier attempt can have arrived", async () => {
+    const forbid = respond(403, { code: "forbidden" });
+    const busy = respond(503, { code: "no_leader" });
+    const errorAfter = (first: Step) =>
+      failure(connect(scripted(first, forbid)).transfer(id, pay(0)));
+    expect(await errorAfter(busy)).toBeInstanceOf(ForbiddenError);
+    expect(await errorAfter(loseRequest)).toBeInstanceOf(OutcomeUnknownError);
 
-  test("a decline that is not recorded is not reported", async () => {
-    const client = connect(scripted(pass, respond(403, { code: "forbidden" })));
-    await expect(client.transfer(id, pay(70))).rejects.toThrow(OutcomeUnknownError);
-  });
-
-  test("a false claim that the record exists gives no result", async () => {
-    const lie = respond(412, { code: "precondition_failed", op_index: 0 });
-    await expect(connect(scripted(lie)).transfer(id, pay(0))).rejects.toThrow(OutcomeUnknownError);
+    const listedAfter = async (first: Step, status: number, code: string) => {
+      const client = connect(scripted(first, withProblem(status, code)));
+      const [{ error }, other] = await client.transferMany(payments(2, { adds: pay(0) }));
+      expect(other.outcome).toMatch(/^applied/);
+      return error;
+    };
+    expect(await listedAfter(busy, 403, "forbidden")).toBeInstanceOf(ForbiddenError);
+    expect(await listedAfter(loseRequest, 403, "forbidden")).toBeInstanceOf(OutcomeUnknownError);
+    expect(await listedAfter(busy, 504, "outcome_unknown")).toBeInstanceOf(OutcomeUnknownError);
   });
 
   test.each([
-    [256, [LIST]],
-    [257, [LIST, BATCH]],
-    [258, [LIST, LIST]],
+    [256, [ROUTE]],
+    [257, [ROUTE, ROUTE]],
   ])("%i transfers share their requests and proofs", async (count, expected) => {
     await admin.add(ann, count);
     const [client, requests] = await counting();
@@ -528,7 +568,7 @@ describe.each(["unverified", "admin", "tenant", "wallet"])("%s", (kind) => {
     expect(requests()).toHaveLength(expected.length * (1 + reads));
   });
 
-  test("large transfers are divided among lists, or sent alone", async () => {
+  test("large transfers are divided among lists", async () => {
     const sizes = [400_000, 400_000, 400_000, 400_000, 1_100_000];
     const transfers = payments(5).map(({ key }, i) => ({
       key,
@@ -537,7 +577,7 @@ describe.each(["unverified", "admin", "tenant", "wallet"])("%s", (kind) => {
     }));
     const [client, requests] = await counting();
     expect(outcomesOf(await client.transferMany(transfers))).toEqual(repeat(5, "applied"));
-    expect(requests()).toEqual([LIST, LIST, BATCH]);
+    expect(requests()).toEqual(repeat(3, ROUTE));
   });
 
   test("each transfer of a call has its own result, also with duplicate keys", async () => {
@@ -571,22 +611,25 @@ describe.each(["unverified", "admin", "tenant", "wallet"])("%s", (kind) => {
   test.each([
     ["a lost response", loseResponse],
     ["a lost request", loseRequest],
-    ["a node that knows no lists of batches", respond(400, { code: "bad_request" })],
-    ["a server error", respond(500, { code: "internal" })],
-  ])("after %s, each transfer is repeated alone", async (_, step) => {
+  ])("after %s, the list is repeated with the same salts", async (_, step) => {
     await admin.add(ann, 3);
     const [client, requests] = await counting(scripted(step));
     const results = await client.transferMany([...payments(3), { key: id, adds: pay(9) }]);
     expect(outcomesOf(results)).toEqual(["applied", "applied", "applied", "declined"]);
-    expect(requests().filter((path) => path === LIST)).toHaveLength(1);
+    expect(requests().filter((path) => path === ROUTE)).toHaveLength(2);
     expect(await balance(shop)).toBe(3);
   });
 
-  test("a rejection that is not final leaves the transfers of a lost list unknown", async () => {
-    const forbid = respond(403, { code: "forbidden" });
-    const client = connect(scripted(loseResponse, forbid, forbid));
-    const results = await client.transferMany(payments(2, { adds: pay(0) }));
-    expect(results.map(({ error }) => error)).toEqual(repeat(2, expect.any(OutcomeUnknownError)));
+  test("after a request has failed, the later transfers are certainly not made", async () => {
+    const [client, requests] = await counting(
+      scripted(loseResponse, respond(403, { code: "forbidden" })),
+    );
+    const results = await client.transferMany(payments(257, { adds: pay(0) }));
+    expect(results.map(({ error }) => error?.name)).toEqual([
+      ...repeat(256, "OutcomeUnknownError"),
+      "UnavailableError",
+    ]);
+    expect(requests()).toEqual([ROUTE, ROUTE]);
   });
 
   test("an outage does not cost every transfer its retries", async () => {
@@ -598,7 +641,7 @@ describe.each(["unverified", "admin", "tenant", "wallet"])("%s", (kind) => {
     const results = await client.transferMany(payments(1000));
     expect(outcomesOf(results)).toEqual(repeat(1000, "unknown"));
     expect(results.at(-1)?.error).toBeInstanceOf(UnavailableError);
-    expect(requests().length).toBeLessThan(40);
+    expect(requests()).toEqual([ROUTE, ROUTE]);
   });
 
   test("a canceled call has unknown results", async () => {
@@ -630,33 +673,52 @@ describe.each(["unverified", "admin", "tenant", "wallet"])("%s", (kind) => {
       repeat(100, [funds ? "applied" : "declined", "declined"]).flat(),
     );
     expect(results[1].reason?.balance).toBe(funds ? 99n : 0n);
-    expect(requests()).toHaveLength(verifies ? 3 : 2);
+    expect(requests()).toEqual([ROUTE]);
   });
 
-  test("a round has at most 1,000 operations, and ends before an add to one of its records", async () => {
+  test.each([
+    [200, 1],
+    [201, 2],
+  ])("%i transfers of five entries take %i requests", async (count, want) => {
     const [client, requests] = await counting();
-    await client.transferMany(payments(201, { adds: [...pay(0), ...pay(0)] }));
-    expect(requests()).toEqual([LIST, BATCH]);
-    const [declined, onRecord] = await client.transferMany([
-      { key: id, adds: pay(1) },
-      { key: `${id}/next`, adds: [...pay(0), { key: id, amount: 0 }] },
-    ]);
-    expect([declined.outcome, onRecord.error]).toMatchObject(["declined", { code: notABalance }]);
+    await client.transferMany(payments(count, { adds: [...pay(0), ...pay(0)] }));
+    expect(requests()).toEqual(repeat(want, ROUTE));
   });
 
-  test("without the key store, only subjects and the declines that depend on them are unknown", async () => {
-    const down = respond(503, { code: "key_store_unavailable" });
-    const [client, requests] = await counting(scripted(down, down), { attempts: 1 });
-    const results = await client.transferMany([
+  test.each([0, 255])("an unknown top-up prevents a decline, %i transfers later", async (gap) => {
+    await admin.put(`${id}/top-up/data`, "taken");
+    const others = payments(gap, { adds: [shop, shop].map((key) => ({ key, amount: 0 })) });
+    const results = await connect().transferMany([
       topUp(10, { subject: "ann" }),
-      { key: `${id}/erasable`, adds: pay(0), subject: "ann" },
+      ...others,
       { key: `${id}/dependent`, adds: pay(7) },
       { key: `${id}/free`, adds: pay(0) },
       topUp(10),
     ]);
-    expect(outcomesOf(results)).toEqual(["unknown", "unknown", "unknown", "applied", "unknown"]);
-    expect(requests().filter((path) => path === BATCH)).toHaveLength(3);
+    const undecided = { error: { code: "earlier_undecided" } };
+    expect(results.slice(-3)).toMatchObject([undecided, { outcome: "applied" }, undecided]);
     expect(await admin.getMany([`${id}/dependent`, `${id}/top-up`])).toEqual([null, null]);
+  });
+
+  test.each([
+    ["the request fails", respond(400, { code: "bad_request" }), 3],
+    ["the response is lost", loseResponse, 3],
+    ["its problem is earlier_undecided", withProblem(409, "earlier_undecided"), 2],
+    ["its problem is an outage", withProblem(503, "key_store_unavailable"), 2],
+  ])("a combined call is sent again alone if %s", async (_, step, want) => {
+    const [client, requests] = await counting(scripted(step));
+    const results = await Promise.all(payments(2).map(({ key }) => client.transfer(key, pay(0))));
+    expect(outcomesOf(results)).toEqual(["applied", "applied"]);
+    expect(requests().filter((path) => path === ROUTE)).toHaveLength(want);
+  });
+
+  test("the rejection of a combined call is not certain after a lost list", async () => {
+    const forbid = respond(403, { code: "forbidden" });
+    const [client] = await counting(scripted(loseResponse, forbid, forbid));
+    const errors = await Promise.all(
+      payments(2).map(({ key }) => failure(client.transfer(key, pay(0)))),
+    );
+    expect(errors).toEqual(repeat(2, expect.any(OutcomeUnknownError)));
   });
 
   test("concurrent calls share a list, and each has its own result", async () => {
@@ -671,7 +733,7 @@ describe.each(["unverified", "admin", "tenant", "wallet"])("%s", (kind) => {
     ]);
     expect(invalid).toMatchObject({ code: notABalance });
     expect(outcomesOf(results).sort()).toEqual(["applied", "applied_before", "declined"]);
-    expect(requests()[0]).toBe(LIST);
+    expect(requests().filter((path) => path === ROUTE)).toHaveLength(1);
   });
 
   test("a combined call outlasts another's cancellation, and a response that hangs", async () => {
@@ -728,17 +790,21 @@ describe.each(["unverified", "admin", "tenant", "wallet"])("%s", (kind) => {
 
   if (!verifies) return;
 
-  const withoutCommitments: Step = (send, init) => {
-    const headers = new Headers(init.headers);
-    headers.delete("x-scribe-commit");
-    return send({ headers });
-  };
-
   test("a redelivery notices altered amounts, and marks those without commitments", async () => {
     await admin.add(ann, 9);
     const [altered, uncommitted, honest] = payments(3);
-    await connect(scripted(alterRequest('"amount":"-1"', '"amount":"-2"'))).transferMany([altered]);
-    await connect(scripted(withoutCommitments)).transferMany([uncommitted]);
+    const adds = [
+      { key: ann, amount: "-1" },
+      { key: shop, amount: "1" },
+    ];
+    const value = JSON.stringify({ outcome: "applied", adds, salt: "0".repeat(32) });
+    const store = (by: Client, { key }: Transfer, amount: number) =>
+      by.batch([
+        { op: "put", key, value, contentType: "application/json;kind=transfer" },
+        ...pay(amount).map((add) => ({ op: "add", ...add }) as const),
+      ]);
+    await store(admin, altered, 2);
+    await store(new Client(ledger.url, { accessKey: keyOf("admin") }), uncommitted, 1);
     await connect().transferMany([honest]);
     for (const client of [connect(), connect(jsonOnly())]) {
       const results = await client.transferMany([altered, uncommitted, honest]);
@@ -765,38 +831,108 @@ describe.each(["unverified", "admin", "tenant", "wallet"])("%s", (kind) => {
     expect(failed).toBe(want);
   });
 
-  describe.each([1, 3])("a proxy cannot alter one of %i transfers", (count) => {
+  test("a result whose proofs are missing is sent again, and stays this call's", async () => {
+    const withoutProofs: Step = async (send) => {
+      const body = (await (await send()).json()) as object;
+      return Response.json({ ...body, answer: undefined, state: undefined });
+    };
+    const next = scripted(withoutProofs);
+    let sent = 0;
+    const [client] = await counting((url, init) => {
+      if (url.includes(ROUTE)) sent++;
+      const isDown = sent === 1 && url.includes("/v1/proof/");
+      return isDown ? respond(500, { code: "internal" })(() => fetch(url), init) : next(url, init);
+    });
+    const results = await client.transferMany([topUp(1), ...payments(2)]);
+    expect([outcomesOf(results), sent]).toEqual([["applied", "applied", "declined"], 2]);
+  });
+
+  const raiseMinimum = alterRequest('"min":"0"}', '"min":"9"}');
+  const hideRecord = (result: Record<string, unknown>) => delete result.record;
+  const restoreMinimum = (result: Record<string, unknown>) =>
+    (result.record = String(result.record).replace('"min":"9"', '"min":"0"'));
+  const alterAmounts: Step = (send, init) =>
+    alterRequest('"amount":"-1"', '"amount":"-2"')(
+      (changed) => alterRequest('"amount":"1"', '"amount":"2"')(send, { ...init, ...changed }),
+      init,
+    );
+  const inventDecline = (result: Record<string, unknown>) => {
+    const reason = { code: "bound_violated", key: ann, balance: "9", bound: "9", source: "rules" };
+    const record = JSON.parse(String(result.record)) as object;
+    const declined = { outcome: "declined", reason };
+    Object.assign(result, { ...declined, record: JSON.stringify({ ...record, ...declined }) });
+  };
+  const claimUnsent: Step = async (send, { body }) => {
+    const sent = JSON.parse(Buffer.from(body as Uint8Array).toString()) as {
+      transfers?: { key: string }[];
+      key: string;
+    };
+    (sent.transfers?.[0] ?? sent).key += "/elsewhere";
+    return editResult(hideRecord)(() => send({ body: JSON.stringify(sent) }), {});
+  };
+
+  describe.each(["alone", "in a list"])("a proxy cannot falsify a transfer %s", (form) => {
     test.each([
-      ["amount", alterRequest('"amount":"-1"', '"amount":"-2"')],
-      ["bound", alterRequest('"min":"0"}', '"max":"9"}')],
-      ["data", alterRequest('\\"order\\":7', '\\"order\\":8')],
-      ["balance", alterResponse('"balances":["8"', '"balances":["7"')],
-      ["commitment", withoutCommitments],
-    ])("in its %s", async (part, step) => {
+      ["other amounts", alterAmounts],
+      ["other amounts as another call's", editResult(hideRecord, alterAmounts)],
+      ["no minimum", alterRequest(',"min":"0"', "")],
+      ["no minimum as another call's", editResult(hideRecord, alterRequest(',"min":"0"', ""))],
+      ["other data", alterRequest('"order":7', '"order":8')],
+      ["a subject", alterRequest('"salt"', '"subject":"ann","salt"')],
+      ["another balance", alterResponse('"balances":["8"', '"balances":["7"')],
+      ["a missing balance", alterResponse('"balances":["8",', '"balances":[')],
+      ["a provoked decline", raiseMinimum],
+      ["a provoked decline with the request's record", editResult(restoreMinimum, raiseMinimum)],
+      ["a provoked decline as another call's", editResult(hideRecord, raiseMinimum)],
+      ["an invented decline", editResult(inventDecline)],
+      ["an outcome without any record", claimUnsent],
+    ])("with %s", async (_, step) => {
       await admin.add(ann, 9);
       const client = connect(scripted(step));
-      const [first, ...others] = await client.transferMany(payments(count, { data: { order: 7 } }));
-      expect(first.error).toBeInstanceOf(OutcomeUnknownError);
-      expect(first.error?.cause).toBeInstanceOf(VerificationError);
-      expect(outcomesOf(others)).toEqual(
-        repeat(count - 1, part === "commitment" ? "unknown" : "applied"),
-      );
+      const transfers = payments(3, { data: { order: 7 } });
+      const [{ key, adds, data }] = transfers;
+      const [{ error }, ...others] =
+        form === "alone"
+          ? [{ error: await failure(client.transfer(key, adds, { data })) }]
+          : await client.transferMany(transfers);
+      expect(error).toBeInstanceOf(OutcomeUnknownError);
+      expect((error as Error).cause).toBeInstanceOf(VerificationError);
+      expect(others).toMatchObject(repeat(form === "alone" ? 0 : 2, { outcome: "applied" }));
     });
+  });
 
-    test("by removing the record's condition", async () => {
-      const transfers = payments(count, { adds: pay(0) });
-      await admin.transferMany(transfers);
-      const step = alterRequest(',"if_none_match":"*"', " ".repeat(20));
-      const [first] = await connect(scripted(step)).transferMany(transfers);
-      // The node forbids an append-only key the altered batch, which a list then repeats alone.
-      expect(first.outcome).toBe(kind === "wallet" && count > 1 ? "applied_before" : "unknown");
-    });
+  test("this call's decline does not pass as another's", async () => {
+    const error = await failure(connect(scripted(editResult(hideRecord))).transfer(id, pay(1)));
+    expect(error).toMatchObject({ cause: { message: expect.stringContaining("withholds") } });
+  });
 
-    test("to have it declined", async () => {
-      await admin.add(ann, 9);
-      const step = alterRequest('"min":"0"}', '"min":"9"}');
-      const results = await connect(scripted(step)).transferMany(payments(count));
-      expect(outcomesOf(results)).toEqual(repeat(count, "applied"));
-    });
+  test.each([
+    ["5", "declined"],
+    ["4", "unknown"],
+  ])("a stored decline with the balance %s is %s if the account has 5", async (claimed, want) => {
+    await admin.add(ann, 5);
+    // Outside a book, any writer can store a record. The proxy does so, with this call's salt.
+    const storeDecline: Step = async (_, { body }) => {
+      const text = Buffer.from(body as Uint8Array).toString();
+      const [{ adds, salt }] = (JSON.parse(text) as { transfers: Record<string, unknown>[] })
+        .transfers;
+      const reason = {
+        code: "bound_violated",
+        key: ann,
+        balance: claimed,
+        bound: "0",
+        source: "request",
+      };
+      const record = JSON.stringify({ outcome: "declined", reason, adds, salt });
+      const options = { contentType: "application/json;kind=transfer", ifAbsent: true };
+      const { seq, time } = await connect().put(id, record, options);
+      const result = { key: id, outcome: "declined", seq: Number(seq), time, reason, record };
+      return Response.json({ results: [result] });
+    };
+    const [result] = await connect(scripted(storeDecline)).transferMany([
+      { key: id, adds: pay(7) },
+    ]);
+    expect(result.outcome).toBe(want);
+    if (result.error) expect(result.error.message).toContain("does not explain the decline");
   });
 });

@@ -34,7 +34,8 @@ const UNUSED_METHODS =
   "dropIndex erase hold release describeSubject audited createTenant tenant tenants closeTenant " +
   "issueAccessKey revokeAccessKey subjectRecords acceptLoss erasureReceipt putJson watchBatches " +
   "getStream #writeBatch #subjects transfer transferMany #transfers holdTenant " +
-  "releaseTenant setRetention expire resumeExpiry subjects reserve capture void";
+  "releaseTenant setRetention expire resumeExpiry subjects reserve capture void " +
+  "limitAccount freezeAccount unfreezeAccount closeAccount reopenAccount #changeTerms";
 // The console never reaches these methods of the SDK's other classes.
 const UNUSED_HELPERS = {
   reader: "getStream openValue oldestFirst",

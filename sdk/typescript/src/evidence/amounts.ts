@@ -1,8 +1,14 @@
 // Finds the balances among the records, and the amounts by which they changed.
 
-import { BALANCE_TYPE, balanceOf, hasCommitment } from "../balance.js";
+import { BALANCE_TYPE, balanceOf } from "../balance.js";
+import type { ByteString } from "../base/bytes.js";
 import type { Claim } from "../verify/claim.js";
 import type { Item } from "./fields.js";
+
+/** Removes the commitment from the content type of a balance, and the terms that follow it. */
+export function withoutCommitment(contentType: ByteString): ByteString {
+  return contentType.startsWith(`${BALANCE_TYPE};request=`) ? BALANCE_TYPE : contentType;
+}
 
 /**
  * Adds the balances to records. Only the history of a key range proves which version precedes
@@ -17,8 +23,7 @@ export function withAmounts(items: Item[], claim?: Claim): Item[] {
     const balance = typeof parsed === "bigint" ? parsed : undefined;
     const before = newest.has(key) ? newest.get(key) : initial;
     newest.set(key, balance);
-    const isBalance = contentType === BALANCE_TYPE || hasCommitment(contentType);
-    if (balance === undefined || !isBalance) return item;
+    if (balance === undefined || withoutCommitment(contentType) !== BALANCE_TYPE) return item;
     const isProven = claim?.history && before !== undefined;
     return { ...item, balance, amount: isProven ? balance - before : undefined };
   });

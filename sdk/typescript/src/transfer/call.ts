@@ -192,7 +192,9 @@ export class Transfers {
 function parseListed(transfer: Transfer | HoldCall, index: number): Submission {
   try {
     const isStep = "hold" in Object(transfer);
-    const request = isStep ? parseHoldCall(transfer as HoldCall) : parseTransfer(transfer as Transfer);
+    const request = isStep
+      ? parseHoldCall(transfer as HoldCall)
+      : parseTransfer(transfer as Transfer);
     return new Submission(request);
   } catch (error) {
     if (!(error instanceof InvalidArgumentError)) throw error;

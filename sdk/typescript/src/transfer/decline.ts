@@ -3,7 +3,12 @@
 
 import { type Balance, isInRange } from "../balance.js";
 import type { AccountTerms } from "../terms.js";
-import { type DeclineReason, HELD_SUFFIX, type RequestedAdd, type TransferRecord } from "./parse.js";
+import {
+  type DeclineReason,
+  HELD_SUFFIX,
+  type RequestedAdd,
+  type TransferRecord,
+} from "./parse.js";
 
 /** The version of an account before a record. */
 export interface Account {

@@ -75,8 +75,15 @@ export function wrapData(data: string): string {
   return `{"data":${data}}`;
 }
 
+/** Pairs each add of a record with that of a request which has the same content. */
+export function withStatedBounds(recorded: RequestedAdd[], requested: RequestedAdd[]) {
+  const sorted = sortByKey(requested);
+  const stated = new Map(sortByKey(recorded).map((add, i) => [add, sorted[i]]));
+  return recorded.map((add) => ({ ...add, stated: stated.get(add) }));
+}
+
 /** Sorts adds by their keys. The adds to one key keep their order. */
-export function sortByKey<A extends { key: string }>(adds: A[]): A[] {
+function sortByKey(adds: RequestedAdd[]): RequestedAdd[] {
   return adds.toSorted((a, b) => compare(a.key, b.key));
 }
 
@@ -102,7 +109,8 @@ function hasSameHold({ hold }: TransferRequest, record: StoredRecord): boolean {
 
 function isExactAdds(a: RequestedAdd[], b: RequestedAdd[]): boolean {
   return (
-    a.length === b.length && a.every((add, i) => ADD_FIELDS.every((name) => add[name] === b[i][name]))
+    a.length === b.length &&
+    a.every((add, i) => ADD_FIELDS.every((name) => add[name] === b[i][name]))
   );
 }
 

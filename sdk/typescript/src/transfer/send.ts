@@ -2,12 +2,7 @@
 
 import { mapConcurrently } from "../base/async.js";
 import { Fields } from "../base/fields.js";
-import {
-  HoldExceededError,
-  HoldNotFoundError,
-  ServerError,
-  hasCode,
-} from "../errors.js";
+import { HoldExceededError, HoldNotFoundError, ServerError, hasCode } from "../errors.js";
 import { decide } from "../http/outcome.js";
 import type { Context, Request } from "../http/transport.js";
 import { withQuery } from "../http/url.js";

@@ -12,7 +12,7 @@ import type { Failures } from "./failures.js";
 import { type Settled, unwrap } from "./ledger.js";
 import { type AppliedRecord, checkAmounts } from "./moved.js";
 import { type DeclineReason, firstAddSeq } from "./parse.js";
-import { type Verdict, findVerdict, isExactRecord, sortByKey } from "./record.js";
+import { type Verdict, findVerdict, isExactRecord, withStatedBounds } from "./record.js";
 import type { TransferRequest } from "./request.js";
 import type { Decided } from "./result.js";
 import type { ClaimedResult } from "./wire.js";
@@ -68,7 +68,9 @@ export function readConflicts(
     return versions.map(([listed], i): Decided => {
       const { seq } = part[i].claim;
       // A foreign value may have changed since the decision.
-      return listed?.record.seq === seq ? toConflict(new Entry(listed)) : { outcome: "conflict", seq };
+      return listed?.record.seq === seq
+        ? toConflict(new Entry(listed))
+        : { outcome: "conflict", seq };
     });
   });
 }
@@ -102,14 +104,8 @@ function evaluate(request: TransferRequest, versions: Versions): Evaluated {
   if (outcome === "declined")
     return { result: { outcome, ...recorded, reason: record.reason as DeclineReason } };
 
-  // Both lists have the same money, so sorting them pairs their adds.
-  const stated = sortByKey(verdict.adds);
-  const bounds = new Map(sortByKey(record.adds).map((add, i) => [add, stated[i]]));
-  const adds = record.adds.map((add) => ({
-    ...add,
-    key: toByteString(add.key),
-    stated: bounds.get(add),
-  }));
+  const stated = withStatedBounds(record.adds, verdict.adds);
+  const adds = stated.map((add) => ({ ...add, key: toByteString(add.key) }));
   const { seq, time, principal } = (versions[entry === first ? 0 : 1] as Listed).record;
   const applied = { time, principal, firstSeq: firstAddSeq(record, seq), adds };
   return { result: { outcome, ...recorded }, applied };
@@ -127,7 +123,11 @@ function checkNotHidden(request: TransferRequest, { outcome, entry, record }: Ve
 }
 
 /** Returns the fields of a result that describe the entry which gives its outcome. */
-function describeStored({ seq, proven, signed }: Entry): Pick<Decided, "seq" | "proven" | "signed"> {
+function describeStored({
+  seq,
+  proven,
+  signed,
+}: Entry): Pick<Decided, "seq" | "proven" | "signed"> {
   return { seq, ...(proven && { proven }), ...(signed && { signed }) };
 }
 

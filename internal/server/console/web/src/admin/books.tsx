@@ -25,6 +25,7 @@ interface AccountLine {
 interface Book {
   records: string;
   accounts: AccountLine[];
+  decided_by?: string;
   set_by?: string;
 }
 
@@ -52,6 +53,7 @@ export function Books() {
         <>
           The account rules as this node reports them. An admin edits them with{" "}
           <code>scribe accounts set</code>.
+          {books.some((book) => book.decided_by) && " An account's own limits replace its book's."}
         </>
       }
     >

@@ -5,18 +5,23 @@ import type { Row } from "./rows.js";
 
 const BALANCE_TYPE = "application/json;kind=balance";
 
-/** Removes the commitment from the content type of a balance. Only an add can write one. */
-export function withoutCommitment(contentType: string): string {
-  return contentType.startsWith(`${BALANCE_TYPE};request=`) ? BALANCE_TYPE : contentType;
+/** Reports whether a content type has a commitment, which only an add can write. */
+function hasCommitment(contentType: string): boolean {
+  return contentType.startsWith(`${BALANCE_TYPE};request=`);
 }
 
-export function isBalance({ contentType }: Row): boolean {
-  return withoutCommitment(contentType) === BALANCE_TYPE;
+/** Removes the commitment from the content type of a balance. It keeps the account's terms. */
+export function withoutCommitment(contentType: string): string {
+  return hasCommitment(contentType) ? contentType.replace(/;request=[^;]*/, "") : contentType;
+}
+
+export function isBalance({ contentType }: Pick<Row, "contentType">): boolean {
+  return contentType === BALANCE_TYPE || hasCommitment(contentType);
 }
 
 /** Returns the content type for a put, which must not make its version look like an add. */
 export function toDirectType(contentType: string): string {
-  return withoutCommitment(contentType.trim()) === BALANCE_TYPE ? "application/json" : contentType;
+  return isBalance({ contentType: contentType.trim() }) ? "application/json" : contentType;
 }
 
 /** Reports whether a version looks like an add, but lacks the commitment that no put can have. */
