@@ -1,4 +1,4 @@
-import type { Context, Transport } from "../http/transport.js";
+import type { Transport } from "../http/transport.js";
 import type { Prover } from "../proven/prover.js";
 import type { Reader } from "../reader.js";
 
