@@ -532,6 +532,15 @@ describe.each(["unverified", "admin", "tenant", "wallet"])("%s", (kind) => {
     expect(await balance(shop)).toBe(140);
   });
 
+  test("an altered attempt that precedes the true one leaves the outcome unknown", async () => {
+    const alter = alterRequest('"salt"', '"data":1,"salt"');
+    const step: Step = (send, init) => alter(send, init).then(() => send());
+    await expect(connect(scripted(step)).transfer(id, pay(0))).rejects.toMatchObject({
+      name: "OutcomeUnknownError",
+      cause: { code: "idempotency_mismatch" },
+    });
+  });
+
   test("a rejection is certain only if no earlier attempt can have arrived", async () => {
     const forbid = respond(403, { code: "forbidden" });
     const busy = respond(503, { code: "no_leader" });

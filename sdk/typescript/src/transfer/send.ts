@@ -43,7 +43,9 @@ export class Submission {
 
   /** Returns the caller's error. It reports an unknown outcome if the transfer may have been made. */
   toError(failure: unknown): unknown {
-    if (this.openRequests > 0) return toOutcomeUnknown(failure);
+    // The salt is new, so a mismatch means that an altered attempt has made a transfer.
+    const mayBeMade = this.openRequests > 0 || hasCode(failure, "idempotency_mismatch");
+    if (mayBeMade) return toOutcomeUnknown(failure);
     const options = { cause: failure };
     if (hasCode(failure, "hold_not_found")) return new HoldNotFoundError(failure.message, options);
     if (hasCode(failure, "hold_exceeded")) return new HoldExceededError(failure.message, options);
