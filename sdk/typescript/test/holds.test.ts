@@ -112,7 +112,10 @@ async function runStep(by: Client, key: string, call: VectorCall, want: string):
   if (call.action === "expire") return expire(key, want === "applied");
   try {
     const { outcome, reason, proven, amountsUnproven } = await send(by, key, call);
-    expect([!!proven, amountsUnproven]).toEqual([by === client, undefined]);
+    // The earlier capture of the vectors breaks the maximum that this one states.
+    const breaksBound = outcome === "applied_before" && !!call.adds?.some(({ max }) => max);
+    const verifies = by === client;
+    expect([!!proven, !!amountsUnproven]).toEqual([verifies, verifies && breaksBound]);
     return reason ? `${outcome}:${reason.code}` : outcome;
   } catch (error) {
     if (error instanceof HoldNotFoundError) return "hold_not_found";

@@ -158,12 +158,14 @@ function toAdds({ request }: RecordVector): TransferAdd[] {
   }));
 }
 
-// A node stores the record of a hold only as a step of a real hold, so those vectors need no node.
+// Holds and force need a real book, so those vectors run without a node.
 const recordVectors = loadVectors<RecordVector>("transfers");
-const ofHolds = recordVectors.filter((v) => v.request.hold ?? v.record.includes('"hold":{'));
-const others = recordVectors.filter((v) => !ofHolds.includes(v));
+const needsBook = ({ request, record }: RecordVector) =>
+  !!request.hold || record.includes('"hold":{') || request.adds.some((add) => add.force);
+const ofBooks = recordVectors.filter(needsBook);
+const others = recordVectors.filter((v) => !ofBooks.includes(v));
 
-test.each(ofHolds)("vector: $name", (vector) => {
+test.each(ofBooks)("vector: $name", (vector) => {
   const { hold, data } = vector.request;
   const step = hold && { action: hold.action, timeoutMs: Number(hold.timeout) * 1000 || undefined };
   // The vector has all adds of the record, and a request only those that its caller gives.
@@ -532,13 +534,9 @@ describe.each(["unverified", "admin", "tenant", "wallet"])("%s", (kind) => {
     expect(await balance(shop)).toBe(140);
   });
 
-  test("an altered attempt that precedes the true one leaves the outcome unknown", async () => {
-    const alter = alterRequest('"salt"', '"data":1,"salt"');
-    const step: Step = (send, init) => alter(send, init).then(() => send());
-    await expect(connect(scripted(step)).transfer(id, pay(0))).rejects.toMatchObject({
-      name: "OutcomeUnknownError",
-      cause: { code: "idempotency_mismatch" },
-    });
+  test("a salt that an altered attempt has used leaves the outcome unknown", async () => {
+    const client = connect(scripted(respond(422, { code: "idempotency_mismatch" })));
+    await expect(client.transfer(id, pay(0))).rejects.toThrow(OutcomeUnknownError);
   });
 
   test("a rejection is certain only if no earlier attempt can have arrived", async () => {
@@ -865,6 +863,10 @@ describe.each(["unverified", "admin", "tenant", "wallet"])("%s", (kind) => {
       (changed) => alterRequest('"amount":"1"', '"amount":"2"')(send, { ...init, ...changed }),
       init,
     );
+  const precedeWith =
+    (step: Step): Step =>
+    (send, init) =>
+      step(send, init).then(() => send());
   const inventDecline = (result: Record<string, unknown>) => {
     const reason = { code: "bound_violated", key: ann, balance: "9", bound: "9", source: "rules" };
     const record = JSON.parse(String(result.record)) as object;
@@ -887,6 +889,7 @@ describe.each(["unverified", "admin", "tenant", "wallet"])("%s", (kind) => {
       ["no minimum", alterRequest(',"min":"0"', "")],
       ["no minimum as another call's", editResult(hideRecord, alterRequest(',"min":"0"', ""))],
       ["other data", alterRequest('"order":7', '"order":8')],
+      ["an altered attempt before the true one", precedeWith(alterAmounts)],
       ["a subject", alterRequest('"salt"', '"subject":"ann","salt"')],
       ["another balance", alterResponse('"balances":["8"', '"balances":["7"')],
       ["a missing balance", alterResponse('"balances":["8",', '"balances":[')],
