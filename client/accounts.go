@@ -48,6 +48,7 @@ type UnitTotal struct {
 	Sum      string `json:"sum"` // a decimal integer, which includes the held amounts
 	// OutOfBounds counts the accounts that are below their minimum or above their maximum.
 	OutOfBounds uint64 `json:"out_of_bounds"`
+	WithTerms   uint64 `json:"with_terms,omitempty"` // the accounts that have terms of their own
 }
 
 // SetAccountRules declares a book, or changes its bounds or adds accounts to it. It needs an admin's access

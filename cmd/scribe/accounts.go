@@ -15,19 +15,24 @@ import (
 	"github.com/scribe-ledger/scribe/internal/payments/accounts"
 )
 
-func newAccountsCommand(run *runner, env *environment, out *printer) *cobra.Command {
+func newAccountsCommand(run *runner, env *environment, out *printer, exit *exitPolicy) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "accounts",
-		Short: "Declare the rules that every change of a balance must keep",
+		Short: "Declare the rules of accounts, and limit, freeze or close one",
 		Long: `Accounts manages books. A book is a prefix of transfer records, and its accounts
 with their units and bounds. The ledger accepts a change of those keys only as a
-transfer that sums to 0 in each unit and states the bounds, also from an admin.`,
+transfer that sums to 0 in each unit and keeps the bounds, also from an admin.
+Each account can also have terms: its own bounds, and a state.`,
 		Example: `  scribe accounts set rules.json
-  scribe accounts show`,
+  scribe accounts show
+  scribe accounts freeze wallets/ann`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(newAccountsSetCommand(run, env, out), newAccountsShowCommand(run, out), newAccountsDropCommand(run, out))
+
+	newChange := func() *termsCmd { return &termsCmd{run: run, env: env, out: out, exit: exit} }
+	cmd.AddCommand(newLimitCommand(newChange()), newFreezeCommand(newChange()), newUnfreezeCommand(newChange()), newCloseCommand(newChange()))
 	return cmd
 }
 
@@ -46,8 +51,12 @@ func newAccountsSetCommand(run *runner, env *environment, out *printer) *cobra.C
 An account takes each bound from the matching line with the longest prefix, and
 then the longest suffix. The existing balances become the opening state, and the
 command prints their totals. A later version can change bounds and add accounts.
-Every debit must state its minimum, so update the applications before you
-tighten a bound.`,
+To keep two changes from undoing each other, edit the output of scribe accounts
+show: set fails if the rules have changed since that document's version.
+
+The lists "terms_by" and "force_by" name the access keys, besides admins, that may
+change an account's terms and force a debit. The node decides a new book: it applies
+the bounds and the terms. Add "decided_by": "node" to convert an older book.`,
 		Example: `  scribe accounts set rules.json`,
 		Args:    cobra.ExactArgs(1),
 	}
@@ -87,8 +96,11 @@ func readAccountRules(env *environment, name string) (rules client.AccountRules,
 	if err != nil {
 		return rules, err
 	}
-	rules.PartialPrefix = request.PartialPrefix
 	err = json.Unmarshal(request.Encode(), &rules)
+
+	// The stored form omits these, and an empty list, which differs from an absent one.
+	rules.PartialPrefix, rules.Version = request.PartialPrefix, request.BaseVersion
+	rules.TermsBy, rules.ForceBy = request.TermsBy, request.ForceBy
 	return rules, err
 }
 
@@ -96,6 +108,9 @@ func describeUnitTotal(t client.UnitTotal) string {
 	text := fmt.Sprintf("%s: %s with a total of %s", humanize.Line(t.Unit), humanize.Count(int(t.Accounts), "account", "accounts"), t.Sum)
 	if t.OutOfBounds > 0 {
 		text += fmt.Sprintf(", and %d outside their bounds", t.OutOfBounds)
+	}
+	if t.WithTerms > 0 {
+		text += fmt.Sprintf(", and %d with terms of their own", t.WithTerms)
 	}
 	return text
 }
@@ -132,6 +147,10 @@ the key RECORDS+rules with scribe get.`,
 			text, _ := json.MarshalIndent(b, "", "  ") // Strings always encode.
 			if err := out.printResult(b, "%s", text); err != nil {
 				return err
+			}
+			if b.DecidedBy == "" {
+				fmt.Fprintf(out.stderr, "scribe: the node does not decide the book %s, so each debit must state its minimum, and "+
+					`accounts have no terms; to convert it, add "decided_by": "node" to its rules`+"\n", humanize.Key(b.Records))
 			}
 		}
 		return nil

@@ -145,7 +145,7 @@ func (a *app) addCommands(root *cobra.Command) {
 		newHistoryCommand(run, env, out, exit),
 		newRangeCommand(run, env, out, exit),
 		newIndexCommand(run, env, out, exit),
-		newAccountsCommand(run, env, out),
+		newAccountsCommand(run, env, out, exit),
 		newEntriesCommand(run, env, out, exit),
 		newWatchCommand(run, env, out, exit),
 		newForwardCommand(env, conn, out, exit),

@@ -123,6 +123,7 @@ func detailedExitCode(err error) int {
 		errors.Is(err, errHeld), errors.Is(err, errTenantReadable), client.IsCode(err, client.CodeLegalHold, client.CodeSubjectRequired, client.CodeValueErased,
 			client.CodePreconditionFailed, client.CodeIdempotencyMismatch, client.CodeAttemptCancelled, client.CodeSubjectAmbiguous,
 			client.CodeBoundViolated, client.CodeIntegerOverflow, client.CodeNotAnInteger, client.CodeAddToSubject, client.CodeRuleViolated,
+			client.CodeAccountFrozen, client.CodeAccountClosed,
 			client.CodeAccessKeyConflict, client.CodeTenantConflict, client.CodeTenantExists,
 			client.CodeSigningKeyConflict, "membership_conflict", client.CodeIndexConflict):
 		return exitConflict

@@ -5,13 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/calljson"
-	"github.com/scribe-ledger/scribe/internal/payments/transfer"
 )
 
 func newHoldsCommand(run *runner, env *environment, out *printer, exit *exitPolicy) *cobra.Command {
@@ -24,7 +22,7 @@ all or part of it and returns the rest, and a void returns all of it. Each step 
 safe to repeat, and prints its outcome as scribe pay does.
 
 For a legal hold, which prevents erasure, see scribe subject and scribe tenant.`,
-		Example: `  scribe holds reserve transfers/7 wallets/ann 50 --for 168h --min 0
+		Example: `  scribe holds reserve transfers/7 wallets/ann 50 --for 7d
   scribe holds capture transfers/7 wallets/shop 30`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
@@ -38,7 +36,7 @@ For a legal hold, which prevents erasure, see scribe subject and scribe tenant.`
 // holdStepCmd implements scribe holds reserve, capture and void, each of which is a transfer.
 type holdStepCmd struct {
 	payCmd
-	timeout time.Duration
+	timeout string
 }
 
 func newReserveCommand(run *runner, hc *holdStepCmd) *cobra.Command {
@@ -48,12 +46,13 @@ func newReserveCommand(run *runner, hc *holdStepCmd) *cobra.Command {
 		Long: `Reserve holds AMOUNT of the account FROM, and records the outcome under KEY. It
 fails for a decline or a conflict. After DURATION, scribe holds expire voids the
 hold. Until that has happened, the hold can still be captured.`,
-		Example: `  scribe holds reserve transfers/7 wallets/ann 50 --for 168h --min 0`,
+		Example: `  scribe holds reserve transfers/7 wallets/ann 50 --for 7d`,
 		Args:    cobra.ExactArgs(3),
 	}
-	cmd.Flags().DurationVar(&hc.timeout, "for", 0, "let the hold expire after this `DURATION`, such as 168h")
+	cmd.Flags().StringVar(&hc.timeout, "for", "", "let the hold expire after this `DURATION`, such as 7d or 90m")
 	cmd.Flags().Var(&hc.min, "min", "decline if the balance of FROM would be below `N`")
 	cmd.Flags().BoolVar(&hc.ifExists, "if-exists", false, "decline unless FROM exists")
+	hc.addForceFlag(cmd)
 	hc.addDataFlags(cmd)
 	hc.trust.addFlags(cmd)
 	return run.withClient(cmd, hc.reserve)
@@ -99,21 +98,23 @@ A reservation that has not arrived yet is then declined when it does.`,
 		Example: `  scribe holds void transfers/7`,
 		Args:    cobra.ExactArgs(1),
 	}
+	cmd.Flags().StringVar(&hc.data, "data", "", "store this `JSON` with the void")
 	hc.trust.addFlags(cmd)
 	return run.withClient(cmd, hc.void)
 }
 
 func (hc *holdStepCmd) reserve(ctx context.Context, c *client.Client, args []string) error {
-	if hc.timeout <= 0 {
-		return &usageError{"--for requires a positive duration, such as 168h"}
+	timeout, isValid := parseDays(hc.timeout)
+	if !isValid || timeout <= 0 {
+		return &usageError{"--for requires a positive duration of at most 100 years, such as 7d or 90m"}
 	}
 	amount, err := parseHoldAmount(args[2])
 	if err != nil {
 		return err
 	}
 
-	debit := client.TransferAdd{Key: args[1], Amount: amount.Neg(amount), Min: hc.min.Int, IfExists: hc.ifExists}
-	return hc.submitStep(ctx, c, calljson.HoldStep{Action: transfer.Reserve, Timeout: hc.timeout}, args[0], debit)
+	debit := client.TransferAdd{Key: args[1], Amount: amount.Neg(amount), Min: hc.min.Int, IfExists: hc.ifExists, Force: hc.force}
+	return hc.submitStep(ctx, c, client.HoldStep{Action: client.HoldReserve, Timeout: timeout}, args[0], debit)
 }
 
 func (hc *holdStepCmd) capture(ctx context.Context, c *client.Client, args []string) error {
@@ -126,7 +127,7 @@ func (hc *holdStepCmd) capture(ctx context.Context, c *client.Client, args []str
 	}
 
 	payment := client.TransferAdd{Key: args[1], Amount: amount, Max: hc.max.Int, IfExists: hc.ifExists}
-	return hc.submitStep(ctx, c, calljson.HoldStep{Action: transfer.Capture}, args[0], payment)
+	return hc.submitStep(ctx, c, client.HoldStep{Action: client.HoldCapture}, args[0], payment)
 }
 
 func (hc *holdStepCmd) captureFile(ctx context.Context, c *client.Client, args []string) error {
@@ -136,24 +137,26 @@ func (hc *holdStepCmd) captureFile(ctx context.Context, c *client.Client, args [
 	}
 
 	for i := range list.Transfers {
-		if step := list.Holds[i]; step != nil && step.Action != transfer.Capture {
+		if step := list.Transfers[i].Hold; step != nil && step.Action != client.HoldCapture {
 			return list.locateError(i, fmt.Errorf("its action is %.20q, so submit the file with scribe pay; nothing was written", step.Action))
 		}
-		(*calljson.TransferFile)(list).SetHold(i, &calljson.HoldStep{Action: transfer.Capture})
+		list.Transfers[i].Hold = &client.HoldStep{Action: client.HoldCapture}
 	}
 	return hc.submit(ctx, c, list)
 }
 
 func (hc *holdStepCmd) void(ctx context.Context, c *client.Client, args []string) error {
-	return hc.submitStep(ctx, c, calljson.HoldStep{Action: transfer.Void}, args[0])
+	return hc.submitStep(ctx, c, client.HoldStep{Action: client.HoldVoid}, args[0])
 }
 
-func (hc *holdStepCmd) submitStep(ctx context.Context, c *client.Client, step calljson.HoldStep, key string, adds ...client.TransferAdd) error {
+func (hc *holdStepCmd) submitStep(ctx context.Context, c *client.Client, step client.HoldStep, key string, adds ...client.TransferAdd) error {
 	t, err := hc.newTransfer(key, adds)
 	if err != nil {
 		return err
 	}
-	return hc.submit(ctx, c, &transferList{Transfers: []client.Transfer{t}, Holds: map[int]*calljson.HoldStep{0: &step}})
+
+	t.Hold = &step
+	return hc.submit(ctx, c, &transferList{Transfers: []client.Transfer{t}})
 }
 
 func parseHoldAmount(text string) (*big.Int, error) {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
+	"net/http"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -17,10 +18,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/payments/transfer"
 )
 
-// maxFileTransfers is the limit of [client.Client.SubmitTransfers], which a file with holds keeps too.
-const maxFileTransfers = 10_000
-
-// errNotTransferred indicates that a transfer was declined or is a conflict.
+// errNotTransferred indicates that a transfer was declined or rejected, or is a conflict.
 var errNotTransferred = errors.New("no money moved")
 
 // payCmd implements scribe pay.
@@ -29,14 +27,14 @@ type payCmd struct {
 	out  *printer
 	exit *exitPolicy
 
-	min, max      calljson.Integer
-	ifExists      bool
-	data, subject string
-	trust         trustFlags
+	min, max        calljson.Integer
+	ifExists, force bool
+	data, subject   string
+	trust           trustFlags
 }
 
 // singleTransferFlags describe the transfer of the arguments, and do not apply to a file.
-var singleTransferFlags = []string{"min", "max", "if-exists", "data", "subject"}
+var singleTransferFlags = []string{"min", "max", "if-exists", "force", "data", "subject"}
 
 func newPayCommand(run *runner, env *environment, out *printer, exit *exitPolicy) *cobra.Command {
 	pc := &payCmd{env: env, out: out, exit: exit}
@@ -48,34 +46,40 @@ outcome under KEY. Run it as often as you like: a KEY has one outcome.
 
   applied         this command moved the money
   applied_before  an earlier transfer with the same content did
-  declined        a bound or --if-exists failed, and KEY stays declined
+  declined        a bound, a freeze or --if-exists stopped it, and KEY stays declined
   conflict        KEY belongs to a transfer with other content
+  rejected        the ledger refused it, as for a broken rule, and wrote nothing
+  unknown         run the command again to learn the outcome
 
-The command fails for a decline or a conflict. A transfer that breaks an account
-rule writes nothing. After any other failure, run it again to learn the outcome.
+The command fails unless the outcome is one of the first two.
 
-FILE or standard input has up to 10,000 independent transfers, as JSON objects
-one after another. Their fields are key, adds, data and subject. Each add has a
-key and an amount, and optionally a min, a max and if_exists (true). The amounts
-of a transfer sum to 0. The command prints one line for each transfer, in order.
+FILE or standard input has up to 10,000 transfers, as JSON objects one after
+another. Their fields are key, adds, data and subject, and hold for a call of
+scribe holds. Each add has a key and an amount, and optionally a min, a max,
+if_exists (true) and force (true). The amounts of a transfer sum to 0. FILE can
+also be the output of scribe reconcile --json.
 
-The transfers are decided in their order. Later ones may overtake one whose outcome
-is unknown, but none is declined for an account that the unknown one uses. FILE
-can also be the output of scribe reconcile --json, in which the field hold marks
-a call of scribe holds. No line is sent across such a call after a failure.
+The transfers are decided in their order, and each gets one line. Later ones may
+overtake one whose outcome is unknown, but none is declined for an account that
+the unknown one uses.
 
 With --verifier-key, each outcome is proven.`,
 		Example: `  scribe pay transfers/1 accounts/bank accounts/ann 100
-  scribe pay transfers/2 accounts/ann accounts/shop 70 --min 0 --data '{"order":7}'
+  scribe pay transfers/2 accounts/ann accounts/shop 70 --data '{"order":7}'
   echo '{"key":"transfers/3","adds":[{"key":"a","amount":-5,"min":0},{"key":"b","amount":5}]}' | scribe pay -`,
 		Args: checkPayArguments,
 	}
 	cmd.Flags().Var(&pc.min, "min", "decline if the balance of FROM would be below `N`")
 	cmd.Flags().Var(&pc.max, "max", "decline if the balance of TO would be above `N`")
 	cmd.Flags().BoolVar(&pc.ifExists, "if-exists", false, "decline unless FROM and TO exist")
+	pc.addForceFlag(cmd)
 	pc.addDataFlags(cmd)
 	pc.trust.addFlags(cmd)
 	return run.withClient(cmd, pc.run)
+}
+
+func (pc *payCmd) addForceFlag(cmd *cobra.Command) {
+	cmd.Flags().BoolVar(&pc.force, "force", false, "debit FROM even if it is frozen or falls below its account's minimum")
 }
 
 func (pc *payCmd) addDataFlags(cmd *cobra.Command) {
@@ -118,7 +122,7 @@ func (pc *payCmd) submit(ctx context.Context, c *client.Client, list *transferLi
 	if err := pc.trust.apply(pc.env, pc.exit, c); err != nil {
 		return err
 	}
-	results, err := list.decide(ctx, c)
+	results, err := c.SubmitTransferList(ctx, client.TransferList{Transfers: list.Transfers, SkipRejected: true})
 	if invalid, ok := errors.AsType[*client.InvalidTransferError](err); ok {
 		err = list.locateError(invalid.Index, fmt.Errorf("invalid transfer: %w", invalid.Err))
 	}
@@ -127,10 +131,6 @@ func (pc *payCmd) submit(ctx context.Context, c *client.Client, list *transferLi
 	}
 	if err := calljson.FindHeldBack(results); err != nil {
 		return err
-	}
-	if len(results) == 1 && isRejectedByBook(results[0].Err) {
-		// The line "unknown" would suggest that money may have moved.
-		return list.locateError(0, fmt.Errorf("%w; nothing was written", results[0].Err))
 	}
 
 	for i := range results {
@@ -141,79 +141,37 @@ func (pc *payCmd) submit(ctx context.Context, c *client.Client, list *transferLi
 	return list.summarize(results)
 }
 
-// isRejectedByBook reports whether a rule or the state of a hold has kept a call from writing anything.
-func isRejectedByBook(err error) bool {
-	isRejected := client.IsCode(err, client.CodeRuleViolated) || errors.Is(err, client.ErrHoldNotFound) || errors.Is(err, client.ErrHoldExceeded)
-	return isRejected && !errors.As(err, new(*client.OutcomeUnknownError))
+// outcomeRejected is the word for a transfer of which isRejected holds.
+const outcomeRejected client.TransferOutcome = "rejected"
+
+// isRejected reports whether the ledger has certainly not made a transfer, and would refuse it again. A script
+// may give up on such a transfer, so a failure that passes must stay unknown.
+func isRejected(r *client.TransferResult) bool {
+	rejection, isResponse := errors.AsType[*client.Error](r.Err)
+	if !isResponse || rejection.Code == "" || errors.As(r.Err, new(*client.OutcomeUnknownError)) {
+		return false
+	}
+
+	concernsRequest := slices.Contains([]int{http.StatusUnauthorized, http.StatusRequestTimeout, http.StatusTooManyRequests}, rejection.Status)
+	return rejection.Status/100 == 4 && !concernsRequest && rejection.Code != client.CodeEarlierUndecided
 }
 
 // A transferList is the input of scribe pay. Lines is nil for the transfer of the arguments.
 type transferList calljson.TransferFile
 
-// decide is like SubmitTransfers for a list that may have calls of holds, each of which is sent by itself.
-func (l *transferList) decide(ctx context.Context, c *client.Client) ([]client.TransferResult, error) {
-	if len(l.Holds) == 0 {
-		return c.SubmitTransfers(ctx, l.Transfers)
-	}
-	if err := l.validate(); err != nil {
-		return nil, err
-	}
-
-	isUnknown := func(r client.TransferResult) bool { return r.Outcome == client.TransferUnknown }
-	var results []client.TransferResult
-	for len(results) < len(l.Transfers) {
-		part := l.decidePart(ctx, c, len(results))
-		results = append(results, part...)
-
-		if failed := slices.IndexFunc(part, isUnknown); failed >= 0 {
-			// A later part could be declined for money that the unknown transfer may still bring.
-			cause := fmt.Errorf("not sent, because an earlier line has failed: %w", part[failed].Err)
-			unsent := []client.TransferResult{{Outcome: client.TransferUnknown, Err: cause}}
-			return append(results, slices.Repeat(unsent, len(l.Transfers)-len(results))...), nil
-		}
-	}
-	return results, nil
-}
-
-func (l *transferList) validate() error {
-	if len(l.Transfers) > maxFileTransfers {
-		return fmt.Errorf("%d transfers exceed the limit of %d for one file", len(l.Transfers), maxFileTransfers)
-	}
-
-	for i := range l.Transfers {
-		validate := (*client.Transfer).Validate
-		if step := l.Holds[i]; step != nil {
-			validate = step.Validate
-		}
-		if err := validate(&l.Transfers[i]); err != nil {
-			return &client.InvalidTransferError{Index: i, Err: err}
-		}
-	}
-	return nil
-}
-
-// decidePart decides the call of a hold at the index first, or else the transfers up to the next such call.
-func (l *transferList) decidePart(ctx context.Context, c *client.Client, first int) []client.TransferResult {
-	if step := l.Holds[first]; step != nil {
-		return []client.TransferResult{step.Submit(ctx, c, &l.Transfers[first])}
-	}
-
-	end := first
-	for end < len(l.Transfers) && l.Holds[end] == nil {
-		end++
-	}
-	results, err := c.SubmitTransfers(ctx, l.Transfers[first:end])
-	if err != nil {
-		return []client.TransferResult{{Outcome: client.TransferUnknown, Err: err}}
-	}
-	return results
-}
-
 // isDeclined reports whether the transfer with the given index has failed with a decline. A declined void has
 // reached its aim, because no money is held.
 func (l *transferList) isDeclined(index int, r *client.TransferResult) bool {
-	isVoid := l.Holds[index] != nil && l.Holds[index].Action == transfer.Void
+	isVoid := l.actionOf(index) == client.HoldVoid || l.actionOf(index) == client.HoldExpire
 	return r.Outcome == client.TransferDeclined && !isVoid
+}
+
+// actionOf returns the action of the step of a hold with the given index, or "" for a transfer.
+func (l *transferList) actionOf(index int) client.HoldAction {
+	if step := l.Transfers[index].Hold; step != nil {
+		return step.Action
+	}
+	return ""
 }
 
 // locateError adds the line of the transfer with the given index to err, if the list is from a file.
@@ -258,7 +216,7 @@ func (pc *payCmd) parseArguments(key, from, to, amountText string) (client.Trans
 		return client.Transfer{}, &usageError{"AMOUNT is negative; swap FROM and TO"}
 	}
 	return pc.newTransfer(key, []client.TransferAdd{
-		{Key: from, Amount: new(big.Int).Neg(amount.Int), Min: pc.min.Int, IfExists: pc.ifExists},
+		{Key: from, Amount: new(big.Int).Neg(amount.Int), Min: pc.min.Int, IfExists: pc.ifExists, Force: pc.force},
 		{Key: to, Amount: amount.Int, Max: pc.max.Int, IfExists: pc.ifExists},
 	})
 }
@@ -301,16 +259,23 @@ func (pr *printer) printTransfer(key string, r *client.TransferResult) error {
 		doc.Error = oneLine(r.Err.Error())
 		detail = "  " + doc.Error
 	}
-	return pr.printResult(doc, "%s  %s%s", r.Outcome, humanize.Key(key), detail)
+
+	if isRejected(r) {
+		doc.Outcome = outcomeRejected
+	}
+	return pr.printResult(doc, "%s  %s%s", doc.Outcome, humanize.Key(key), detail)
 }
 
 // summarize returns the command's error. An unknown outcome takes precedence over a decline,
 // because the caller must then repeat the command.
 func (l *transferList) summarize(results []client.TransferResult) error {
 	var failures []error
-	declined, conflicts, first := 0, 0, len(results)
+	declined, conflicts, rejected, first := 0, 0, 0, len(results)
 	for i, result := range results {
 		switch {
+		case isRejected(&result):
+			rejected++
+			first = min(first, i)
 		case result.Outcome == client.TransferUnknown:
 			failures = append(failures, l.locateError(i, result.Err))
 		case l.isDeclined(i, &result):
@@ -322,7 +287,10 @@ func (l *transferList) summarize(results []client.TransferResult) error {
 		}
 	}
 	isSingle := len(results) == 1
+	unmoved := declined + conflicts + rejected
 	switch {
+	case isSingle && rejected > 0:
+		return l.locateError(0, fmt.Errorf("%w; nothing was written", results[0].Err))
 	case len(failures) > 0 && isSingle:
 		return failures[0]
 	case len(failures) > 0:
@@ -330,20 +298,20 @@ func (l *transferList) summarize(results []client.TransferResult) error {
 		cause := fmt.Errorf("%d of %d transfers have no outcome, so repeat the command; the first failed with: %w",
 			len(failures), len(results), failures[0])
 		return &client.OutcomeUnknownError{Err: cause}
-	case declined+conflicts == 0 && l.Unsettled > 0:
+	case unmoved == 0 && l.Unsettled > 0:
 		return fmt.Errorf("%s that a payer may have seen applied could not be submitted; "+
 			"scribe reconcile --transfers DIR writes them to files to complete or review", humanize.Count(l.Unsettled, "transfer", "transfers"))
-	case declined+conflicts == 0:
+	case unmoved == 0:
 		return nil
 	case isSingle && declined > 0:
 		return l.locateError(0, fmt.Errorf("%w: the transfer is declined, and a new attempt needs a new key", errNotTransferred))
-	case isSingle && l.Holds[0] != nil && l.Holds[0].Action != transfer.Reserve:
+	case isSingle && l.actionOf(0) != "" && l.actionOf(0) != client.HoldReserve:
 		return l.locateError(0, fmt.Errorf("%w: the hold was declined or has been closed in another way; "+
 			"scribe get shows its key, and its key followed by %s", errNotTransferred, transfer.CloseSuffix))
 	case isSingle:
 		return l.locateError(0, fmt.Errorf("%w: the key already has another transfer or value, which scribe get shows", errNotTransferred))
 	default:
-		return fmt.Errorf("%w for %d of %d transfers (declined: %d, conflicts: %d); the first is on line %d",
-			errNotTransferred, declined+conflicts, len(results), declined, conflicts, l.Lines[first])
+		return fmt.Errorf("%w for %d of %d transfers (declined: %d, conflicts: %d, rejected: %d); the first is on line %d",
+			errNotTransferred, unmoved, len(results), declined, conflicts, rejected, l.Lines[first])
 	}
 }

@@ -25,16 +25,16 @@ func TestPayCommand(t *testing.T) {
 		{"t/4 ann shoq 1 --if-exists --json", "", exitConflict,
 			`{"key":"t/4","outcome":"declined","seq":8,"reason":{"code":"key_not_found","key":"shoq"}}`},
 		{"-", two, exitOK, "applied  t/5  balances -101 1\napplied_before  t/2\n"},
-		{"t/6 ann text 1", "", exitConflict, "unknown  t/6"},
-		{"-", two + `{"key":"t/6","adds":[{"key":"ann","amount":-1},{"key":"text","amount":1}]}`, exitOutcomeUnknown,
-			"applied_before  t/5\napplied_before  t/2\nunknown  t/6"},
+		{"t/6 ann text 1", "", exitConflict, "rejected  t/6"},
+		{"-", two + `{"key":"t/6","adds":[{"key":"ann","amount":-1},{"key":"text","amount":1}]}`, exitConflict,
+			"applied_before  t/5\napplied_before  t/2\nrejected  t/6"},
 		{"-", `{"key":"t/7","adds":[{"key":"ann","amount":-1,"minimum":0},{"key":"bob","amount":1}]}`, exitFailure, ""},
 		{"-", `{"key":"t/7","adds":[{"key":"ann","amount":-1},{"key":"bob","amount":2}]}`, exitFailure, ""},
 		{"-", `{"key":"t/7\ud800","adds":[{"key":"ann","amount":-1},{"key":"bob","amount":1}]}`, exitFailure, ""},
 		{"-", `{"key":"t/\ud83d\ude00\\ud800","adds":[{"key":"bank","amount":-1},{"key":"bob","amount":1}]}`, exitOK, "applied"},
 		{"-", `{"key":"t/6","adds":[{"key":"ann","amount":-1},{"key":"text","amount":1}]}
-			{"key":"t/8","adds":[{"key":"ann","amount":-31,"min":0},{"key":"bob","amount":31}]}`, exitOutcomeUnknown, "unknown  t/6"},
-		{"t/8 bank bob 1", "", exitOK, "applied"}, // It was not declined after the unknown transfer.
+			{"key":"t/8","adds":[{"key":"ann","amount":-31,"min":0},{"key":"bob","amount":31}]}`, exitConflict, "rejected  t/6"},
+		{"t/8 ann bob 31", "", exitConflict, "declined"}, // It was decided after the rejected transfer.
 		{"- --min 0", two, exitUsage, ""},
 		{"t/7 ann shop -1", "", exitUsage, ""},
 		{"t/7 ann shop 1.50", "", exitUsage, ""},
@@ -76,7 +76,8 @@ func TestPayErrorsNameTheLine(t *testing.T) {
 		`{"key":"text",` + adds + "}":                      "the first is on line 5",
 		`{"leaf_hash":"","state":"missing","transfer":{}}`: "line 5: invalid transfer",
 
-		`{"key":"t/2","adds":[{"key":"a","amount":-1},{"key":"text","amount":1}]}`: "failed with: line 5: ",
+		`{"key":"t/2","adds":[{"key":"a","amount":-1},{"key":"text","amount":1}]}`: "rejected: 1); the first is on line 5",
+		`{"key":"t/2","adds":[` + strings.Repeat("{},", 10_000) + "{}]}":           "line 5: adds has more than 10000 elements",
 	} {
 		cli.stdin = start + rest
 		status, _, stderr := cli.run("pay", "-")

@@ -11,21 +11,15 @@ import (
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 )
 
+// MaxTransfers is the limit of [client.Client.SubmitTransfers].
+const MaxTransfers = 10_000
+
 // A TransferFile is the content of a file for scribe pay.
 type TransferFile struct {
 	Transfers []client.Transfer
-	Holds     map[int]*HoldStep // by index in Transfers, for those that are calls of a hold
-	Lines     []int             // the line on which each transfer starts
-	Withheld  int               // the transfers in the output of scribe reconcile that must not be submitted
-	Unsettled int               // those of them that are not declines, and so need an operator
-}
-
-// SetHold makes the transfer with the given index a call of a hold.
-func (f *TransferFile) SetHold(index int, step *HoldStep) {
-	if f.Holds == nil {
-		f.Holds = make(map[int]*HoldStep)
-	}
-	f.Holds[index] = step
+	Lines     []int // the line on which each transfer starts
+	Withheld  int   // the transfers in the output of scribe reconcile that must not be submitted
+	Unsettled int   // those of them that are not declines, and so need an operator
 }
 
 // ParseTransfers parses a sequence of JSON objects, which are transfers or lines of scribe reconcile.
@@ -91,7 +85,8 @@ func (f *TransferFile) addObject(object value) error {
 		object = report.Transfer
 	}
 	var fields transferFields
-	if err := new(decoder).decode(object, "a transfer", &fields); err != nil {
+	bounded := decoder{maxElements: MaxBatchOps}
+	if err := bounded.decode(object, "a transfer", &fields); err != nil {
 		return err
 	}
 	if isInReport && fields.Withheld != "" {
@@ -105,12 +100,8 @@ func (f *TransferFile) addObject(object value) error {
 	if err != nil {
 		return err
 	}
-	if fields.Hold != nil {
-		step, err := fields.Hold.toStep()
-		if err != nil {
-			return err
-		}
-		f.SetHold(len(f.Transfers), step)
+	if len(f.Transfers) == MaxTransfers {
+		return fmt.Errorf("the input exceeds the limit of %d transfers; split it", MaxTransfers)
 	}
 	f.Transfers = append(f.Transfers, transfer)
 	f.Lines = append(f.Lines, line)
@@ -123,6 +114,7 @@ type transferFields struct {
 	Adds []struct {
 		Key      string  `json:"key"`
 		IfExists bool    `json:"if_exists"`
+		Force    bool    `json:"force"`
 		Amount   Integer `json:"amount"`
 		Min      Integer `json:"min"`
 		Max      Integer `json:"max"`
@@ -147,10 +139,15 @@ func (fields *transferFields) toTransfer() (client.Transfer, error) {
 		if add.Amount.Int == nil {
 			return client.Transfer{}, fmt.Errorf("adds[%d] has no amount", i)
 		}
-		transfer.Adds = append(transfer.Adds,
-			client.TransferAdd{Key: add.Key, Amount: add.Amount.Int, Min: add.Min.Int, Max: add.Max.Int, IfExists: add.IfExists})
+		transfer.Adds = append(transfer.Adds, client.TransferAdd{
+			Key: add.Key, Amount: add.Amount.Int, Min: add.Min.Int, Max: add.Max.Int, IfExists: add.IfExists, Force: add.Force})
 	}
-	return transfer, nil
+
+	var err error
+	if fields.Hold != nil {
+		transfer.Hold, err = fields.Hold.toStep()
+	}
+	return transfer, err
 }
 
 // TransferResult is the JSON form of a client.TransferResult, without its error.
@@ -171,6 +168,8 @@ type DeclineReason struct {
 	Code    client.Code `json:"code"`
 	Key     string      `json:"key"`
 	Balance string      `json:"balance,omitempty"`
+	Bound   string      `json:"bound,omitempty"`
+	Source  string      `json:"source,omitempty"`
 }
 
 // ToTransferResult converts the result of the transfer with the given key.
@@ -183,12 +182,27 @@ func ToTransferResult(key string, r *client.TransferResult) TransferResult {
 	case client.TransferAppliedBefore:
 		doc.AmountsUnproven = r.AmountsUnproven
 	case client.TransferDeclined:
-		balance := Integer{r.Reason.Balance}
-		doc.Reason = &DeclineReason{Code: r.Reason.Code, Key: r.Reason.Key, Balance: balance.String()}
+		balance, bound := Integer{r.Reason.Balance}, Integer{r.Reason.Bound}
+		doc.Reason = &DeclineReason{Code: r.Reason.Code, Key: r.Reason.Key, Balance: balance.String(), Bound: bound.String(),
+			Source: string(r.Reason.Source)}
 	case client.TransferUnknown:
 		doc.Seq = nil
 	}
 	return doc
+}
+
+// Account is the JSON form of a client.Account.
+type Account struct {
+	humanize.JSONKey
+	Balance string              `json:"balance"`
+	Terms   client.AccountTerms `json:"terms"`
+	Seq     uint64              `json:"seq"`
+	Proven  *Proven             `json:"proven,omitempty"`
+}
+
+// ToAccount converts the account with the given key.
+func ToAccount(key string, a *client.Account) Account {
+	return Account{humanize.KeyJSON(key), a.Balance.String(), a.Terms, a.Seq, ToProven(a.Proven)}
 }
 
 // FindHeldBack returns the error of a list of which no transfer was sent, because no endpoint has passed

@@ -39,16 +39,23 @@ func (l *downLedger) RoundTrip(r *http.Request) (*http.Response, error) {
 	return nil, errors.New("the ledger is down")
 }
 
-// callSeeds has valid and nearly valid requests by route.
-var callSeeds = map[string]struct{ valid, invalid []string }{
+// seeds are the valid and the nearly valid requests of a route.
+type seeds struct{ valid, invalid []string }
+
+var accountSeeds = seeds{valid: []string{`{"key":"a"}`}, invalid: []string{`{}`, `{"key":"a","min":"0"}`}}
+
+var callSeeds = map[string]seeds{
 	"transfer": {
 		valid: []string{
 			`{"transfers":[{"key":"t/1","adds":[{"key":"a","amount":"-5","min":"0"},{"key":"b","amount":"5","if_exists":true}],"data":"{}","subject":"s"}]}`,
 			`{"transfers":[{"key":"1","adds":[{"key":"a","amount":"-1"},{"key":"b","amount":"1"}]},` +
 				`{"key":"2","adds":[{"key":"b","amount":"0"},{"key":"c","amount":"0"}]}]}`,
+			`{"transfers":[{"key":"t/1","hold":{"action":"reserve","timeout_seconds":5},"adds":[{"key":"a","amount":"-5","force":true}]},` +
+				`{"key":"t/1","hold":{"action":"void"},"data":"1"}]}`,
 		},
 		invalid: []string{
 			`{"transfers":[]}`,
+			`{"transfers":[{"key":"t/1","hold":{"action":"reserve"},"adds":[{"key":"a","amount":"-5"}]}]}`,
 			`{"transfers":[{"key":"t/1","adds":[{"key":"a","amount":-5},{"key":"b","amount":5}]}]}`,
 			`{"transfers":[{"key":"t/1","adds":[{"key":"a","amount":"-5"},{"key":"b","amount":"4"}]}]}`,
 			`{"transfers":[{"key":"t/1","adds":[{"key":"a","amount":"-5"},{"key":"b"}]}]}`,
@@ -72,6 +79,14 @@ var callSeeds = map[string]struct{ valid, invalid []string }{
 		valid:   []string{`{"key":"t/1"}`},
 		invalid: []string{`{}`, `{"key":"t/1+close"}`},
 	},
+	"limit": {
+		valid:   []string{`{"key":"a","min":"-5"}`, `{"key":"a","min":"rules","max":"none"}`},
+		invalid: []string{`{"key":"a"}`, `{"min":"0"}`, `{"key":"a","min":-5}`, `{"key":"a","min":"2","max":"1"}`},
+	},
+	"freeze":   accountSeeds,
+	"unfreeze": accountSeeds,
+	"close":    accountSeeds,
+	"reopen":   accountSeeds,
 	"batch": {
 		valid: []string{
 			`{"idempotency_key":"i","ops":[{"op":"put","key":"k","value_b64":"/w==","content_type":"a/b","subject":"s","if_match":"7"}]}`,

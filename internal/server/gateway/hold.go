@@ -2,11 +2,10 @@ package gateway
 
 import (
 	"context"
-	"errors"
+	"fmt"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/calljson"
-	records "github.com/scribe-ledger/scribe/internal/payments/transfer"
 )
 
 type reserveRequest struct {
@@ -18,7 +17,27 @@ type reserveRequest struct {
 }
 
 type voidRequest struct {
-	Key string `json:"key"`
+	Key  string  `json:"key"`
+	Data *string `json:"data"`
+}
+
+// A holdStep makes a transfer of a list a step of a hold.
+type holdStep struct {
+	Action         client.HoldAction `json:"action"`
+	TimeoutSeconds int64             `json:"timeout_seconds"`
+}
+
+func (h *holdStep) toClient() (step *client.HoldStep, err error) {
+	step = &client.HoldStep{Action: h.Action}
+	if h.Action != client.HoldReserve && h.TimeoutSeconds == 0 {
+		return step, nil
+	}
+
+	step.Timeout, err = calljson.HoldTimeout(h.TimeoutSeconds)
+	if err != nil {
+		return nil, fmt.Errorf("timeout_seconds: %w", err)
+	}
+	return step, nil
 }
 
 func (s *server) reserveHold(ctx context.Context, c *call) (any, error) {
@@ -27,16 +46,8 @@ func (s *server) reserveHold(ctx context.Context, c *call) (any, error) {
 		return nil, err
 	}
 
-	timeout, err := calljson.HoldTimeout(request.TimeoutSeconds)
-	if err != nil {
-		return nil, badRequest("timeout_seconds: %v", err)
-	}
 	given := transfer{Key: request.Key, Adds: []transferAdd{request.Debit}, Data: request.Data, Subject: request.Subject}
-	t, err := given.toClient()
-	if err != nil {
-		return nil, badRequest("invalid hold: %v", err)
-	}
-	return s.submitHoldStep(ctx, c, calljson.HoldStep{Action: records.Reserve, Timeout: timeout}, &t)
+	return s.submitHoldStep(ctx, c, listedTransfer{given, &holdStep{client.HoldReserve, request.TimeoutSeconds}})
 }
 
 func (s *server) captureHold(ctx context.Context, c *call) (any, error) {
@@ -44,12 +55,7 @@ func (s *server) captureHold(ctx context.Context, c *call) (any, error) {
 	if err := c.decode(ctx, &request); err != nil {
 		return nil, err
 	}
-
-	t, err := request.toClient()
-	if err != nil {
-		return nil, badRequest("invalid hold: %v", err)
-	}
-	return s.submitHoldStep(ctx, c, calljson.HoldStep{Action: records.Capture}, &t)
+	return s.submitHoldStep(ctx, c, listedTransfer{request, &holdStep{Action: client.HoldCapture}})
 }
 
 func (s *server) voidHold(ctx context.Context, c *call) (any, error) {
@@ -57,26 +63,24 @@ func (s *server) voidHold(ctx context.Context, c *call) (any, error) {
 	if err := c.decode(ctx, &request); err != nil {
 		return nil, err
 	}
-	return s.submitHoldStep(ctx, c, calljson.HoldStep{Action: records.Void}, &client.Transfer{Key: request.Key})
+	given := transfer{Key: request.Key, Data: request.Data}
+	return s.submitHoldStep(ctx, c, listedTransfer{given, &holdStep{Action: client.HoldVoid}})
 }
 
-func (s *server) submitHoldStep(ctx context.Context, c *call, step calljson.HoldStep, t *client.Transfer) (any, error) {
-	if err := step.Validate(t); err != nil {
+func (s *server) submitHoldStep(ctx context.Context, c *call, given listedTransfer) (any, error) {
+	t, err := given.toClient()
+	if err != nil {
 		return nil, badRequest("invalid hold: %v", err)
 	}
 	if err := s.checkKeyName(ctx); err != nil {
 		return nil, err
 	}
 
-	result := step.Submit(ctx, s.client, t)
+	result, _ := s.client.SubmitTransfer(ctx, t) // The result has the error too.
 	described := c.describeTransfer(t.Key, &result)
 	s.metrics.transfers.WithLabelValues(string(described.Outcome)).Inc()
-	if described.Error == nil {
-		return described, nil
+	if described.Error != nil {
+		return nil, described.Error
 	}
-
-	if rejection, ok := errors.AsType[*client.Error](result.Err); ok && described.Error.Proven != nil {
-		described.Error.Key = rejection.Key // of the capture's add
-	}
-	return nil, described.Error
+	return described, nil
 }

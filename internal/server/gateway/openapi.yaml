@@ -86,6 +86,91 @@ paths:
             application/json:
               schema: {$ref: '#/components/schemas/TransferResult'}
         default: {$ref: '#/components/responses/Failure'}
+  /verified/limit:
+    post:
+      tags: [Verified]
+      operationId: limitAccount
+      summary: Give an account its own minimum or maximum
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/LimitRequest'}
+      responses:
+        '200':
+          description: The verified result.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Account'}
+        default: {$ref: '#/components/responses/Failure'}
+  /verified/freeze:
+    post:
+      tags: [Verified]
+      operationId: freezeAccount
+      summary: Decline the debits of an account
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/AccountRequest'}
+      responses:
+        '200':
+          description: The verified result.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Account'}
+        default: {$ref: '#/components/responses/Failure'}
+  /verified/unfreeze:
+    post:
+      tags: [Verified]
+      operationId: unfreezeAccount
+      summary: Accept the debits of a frozen account again
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/AccountRequest'}
+      responses:
+        '200':
+          description: The verified result.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Account'}
+        default: {$ref: '#/components/responses/Failure'}
+  /verified/close:
+    post:
+      tags: [Verified]
+      operationId: closeAccount
+      summary: Decline all payments of an account without money
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/AccountRequest'}
+      responses:
+        '200':
+          description: The verified result.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Account'}
+        default: {$ref: '#/components/responses/Failure'}
+  /verified/reopen:
+    post:
+      tags: [Verified]
+      operationId: reopenAccount
+      summary: Open a closed account again
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/AccountRequest'}
+      responses:
+        '200':
+          description: The verified result.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Account'}
+        default: {$ref: '#/components/responses/Failure'}
   /verified/batch:
     post:
       tags: [Verified]
@@ -212,9 +297,17 @@ components:
       required: [key, adds]
       properties:
         key: {type: string, description: "The key of the record, such as transfers/ and a payment id."}
-        adds: {type: array, items: {$ref: '#/components/schemas/TransferAdd'}, description: "At least two, whose amounts sum to 0."}
+        adds: {type: array, items: {$ref: '#/components/schemas/TransferAdd'}, description: "At least two, whose amounts sum to 0. A step of a hold has the adds of its own call."}
+        hold: {$ref: '#/components/schemas/HoldStep'}
         data: {type: string, description: "A JSON text to store with the record."}
         subject: {type: string, description: "Encrypt the data for this subject, so that it can be erased."}
+    HoldStep:
+      type: object
+      additionalProperties: false
+      required: [action]
+      properties:
+        action: {type: string, description: "One of reserve, capture and void."}
+        timeout_seconds: {type: integer, format: int64, description: "Only for reserve."}
     TransferAdd:
       type: object
       additionalProperties: false
@@ -225,6 +318,7 @@ components:
         min: {type: string, description: "Decline if the new balance would be lower."}
         max: {type: string, description: "Decline if the new balance would be higher."}
         if_exists: {type: boolean, description: "Decline unless the key exists."}
+        force: {type: boolean, description: "Debit even a frozen account, or below its minimum."}
     TransferResponse:
       type: object
       additionalProperties: true
@@ -250,9 +344,11 @@ components:
       additionalProperties: true
       required: [code, key]
       properties:
-        code: {type: string, description: "One of bound_violated, integer_overflow, key_not_found and voided."}
+        code: {type: string, description: "One of bound_violated, account_frozen, account_closed, integer_overflow, key_not_found and voided."}
         key: {type: string, description: "Of the add that failed. It is empty with voided."}
         balance: {type: string, description: "Before the add."}
+        bound: {type: string, description: "With bound_violated."}
+        source: {type: string, description: "Of the bound: request, terms or rules."}
     ReserveRequest:
       type: object
       additionalProperties: false
@@ -278,6 +374,39 @@ components:
       required: [key]
       properties:
         key: {type: string, description: "The key of the hold."}
+        data: {type: string, description: "A JSON text to store with the record."}
+    AccountRequest:
+      type: object
+      additionalProperties: false
+      required: [key]
+      properties:
+        key: {type: string, description: "The key of the account."}
+    LimitRequest:
+      type: object
+      additionalProperties: false
+      required: [key]
+      properties:
+        key: {type: string, description: "The key of the account."}
+        min: {type: string, description: "An integer, none to lift the book's bound, or rules to return to it. Without it, the bound stays."}
+        max: {type: string, description: "Like min."}
+    Account:
+      type: object
+      additionalProperties: true
+      required: [key, balance, terms, seq, proven]
+      properties:
+        key: {type: string}
+        balance: {type: string}
+        terms: {$ref: '#/components/schemas/AccountTerms'}
+        seq: {type: integer, format: int64}
+        proven: {$ref: '#/components/schemas/Proven'}
+    AccountTerms:
+      type: object
+      additionalProperties: true
+      required: [state]
+      properties:
+        min: {type: string, description: "An integer, or none. It is absent if the book's bound applies."}
+        max: {type: string, description: "Like min."}
+        state: {type: string, description: "One of open, frozen and closed."}
     BatchRequest:
       type: object
       additionalProperties: false

@@ -22,8 +22,6 @@ const (
 	codeRequestTooLarge    client.Code = "request_too_large"
 	codeResponseTooLarge   client.Code = "response_too_large"
 	codeMethodNotAllowed   client.Code = "method_not_allowed"
-	codeHoldNotFound       client.Code = "hold_not_found"
-	codeHoldExceeded       client.Code = "hold_exceeded"
 )
 
 // nothingWritten ends the error of a call that has sent no write.
@@ -94,10 +92,6 @@ func classify(err error) *problem {
 		p.Status, p.Code = http.StatusServiceUnavailable, codeInconclusive
 	case isFromLedger:
 		p.describeRejection(rejection)
-	case errors.Is(err, client.ErrHoldNotFound):
-		p.Status, p.Code = http.StatusNotFound, codeHoldNotFound
-	case errors.Is(err, client.ErrHoldExceeded):
-		p.Status, p.Code = http.StatusConflict, codeHoldExceeded
 	case errors.Is(err, client.ErrInvalidCursor):
 		p.Status, p.Code = http.StatusBadRequest, client.CodeBadRequest
 	case errors.Is(err, client.ErrTooLarge):
@@ -124,7 +118,7 @@ func (p *problem) describeRejection(e *client.Error) {
 	if e.HasOpIndex {
 		p.OpIndex = &e.OpIndex
 	}
-	if e.Code == client.CodeRuleViolated {
+	if e.Rule != "" {
 		p.Rule, p.Key = e.Rule, e.Key
 	}
 	p.Proven = calljson.ToProven(e.Proven)

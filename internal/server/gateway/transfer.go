@@ -10,7 +10,12 @@ import (
 )
 
 type transferRequest struct {
-	Transfers []transfer `json:"transfers"`
+	Transfers []listedTransfer `json:"transfers"`
+}
+
+type listedTransfer struct {
+	transfer
+	Hold *holdStep `json:"hold"`
 }
 
 type transfer struct {
@@ -26,6 +31,7 @@ type transferAdd struct {
 	Min      amount `json:"min"`
 	Max      amount `json:"max"`
 	IfExists bool   `json:"if_exists"`
+	Force    bool   `json:"force"`
 }
 
 type transferResponse struct {
@@ -37,11 +43,16 @@ type transferResult struct {
 	Error *problem `json:"error,omitempty"`
 }
 
-func (t *transfer) toClient() (client.Transfer, error) {
-	out := client.Transfer{Key: t.Key}
-	if err := checkCount("adds", len(t.Adds)); err != nil {
+// toClient returns a valid transfer. Submitting it validates too, but checkKeyName may need the ledger and fail first.
+func (t *listedTransfer) toClient() (out client.Transfer, err error) {
+	out.Key = t.Key
+	if t.Hold != nil {
+		out.Hold, err = t.Hold.toClient()
+	}
+	if err != nil {
 		return out, err
 	}
+
 	if t.Subject != nil {
 		if *t.Subject == "" {
 			return out, errors.New("the subject is empty; omit it to store data that cannot be erased")
@@ -53,9 +64,9 @@ func (t *transfer) toClient() (client.Transfer, error) {
 	}
 	for _, add := range t.Adds {
 		out.Adds = append(out.Adds, client.TransferAdd{
-			Key: add.Key, Amount: add.Amount.value.Int, Min: add.Min.value.Int, Max: add.Max.value.Int, IfExists: add.IfExists})
+			Key: add.Key, Amount: add.Amount.value.Int, Min: add.Min.value.Int, Max: add.Max.value.Int, IfExists: add.IfExists, Force: add.Force})
 	}
-	return out, nil
+	return out, out.Validate()
 }
 
 func (s *server) submitTransfers(ctx context.Context, c *call) (any, error) {
@@ -72,10 +83,6 @@ func (s *server) submitTransfers(ctx context.Context, c *call) (any, error) {
 		transfers[i], err = request.Transfers[i].toClient()
 		if err != nil {
 			return nil, badRequest("invalid transfer %d: %v", i, err)
-		}
-		// SubmitTransfers validates too, but checkKeyName may need the ledger and fail first.
-		if err := transfers[i].Validate(); err != nil {
-			return nil, badRequest("%v", &client.InvalidTransferError{Index: i, Err: err})
 		}
 	}
 	if err := s.checkKeyName(ctx); err != nil {
@@ -109,7 +116,9 @@ func (c *call) describeTransfer(key string, r *client.TransferResult) transferRe
 	out := transferResult{TransferResult: calljson.ToTransferResult(key, r)}
 	if r.Err != nil {
 		out.Error = classify(r.Err)
-		out.Error.OpIndex = nil // It refers to a batch that the caller has not seen.
+		if rejection, ok := errors.AsType[*client.Error](r.Err); ok && !out.Error.OutcomeUnknown {
+			out.Error.Key = rejection.Key // as of a capture's payment
+		}
 		c.noteProblem(out.Error)
 		return out
 	}

@@ -187,7 +187,7 @@ var layers = []map[string]string{
 			nodeapi objstore prove quota raft sign stateproof subject tier tlog vfs`,
 	},
 	{
-		"internal/server/gateway": "calljson client erasure httpapi httpserver humanize logflow position tlog transfer",
+		"internal/server/gateway": "calljson client erasure httpapi httpserver humanize logflow position terms tlog",
 		"internal/admin/backup": `archive checklist client config dial erasure humanize identity keybackup ledger manifest merkle node
 			objstore ownership readonly segfile sign subject system tier tlog vfs`,
 	},
@@ -208,7 +208,7 @@ var layers = []map[string]string{
 		"embedded/embeddedtest": "client embedded",
 		"cmd/scribe": `access accounts archive audit auditfeed awskms backoff backup books bootstrap bulk calljson certs checklist client
 			config cosig datafile diag dial doctor erasure evidence failback forward fsck gateway history holdexpiry httpapi httpserver humanize identity index inspect integer jsonfilter keybackup keyprefix lake masterkey migrate objopen
-			logflow objstore plaintext position readlog readonly reconcile recovery reload segfile setup sign sstable subject system tlog transfer trust userfile vfs
+			logflow objstore plaintext position readlog readonly reconcile recovery reload segfile setup sign sstable subject system terms tlog transfer trust userfile vfs
 			wiring witness xlsx`,
 		"cmd/scribe-cluster": "certs client config diag identity signer vfs",
 		"cmd/scribe-demo":    "client diag",

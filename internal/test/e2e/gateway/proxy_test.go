@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"net/http"
@@ -80,20 +81,25 @@ func TestAlteringProxyIsCaughtOnEveryRoute(t *testing.T) {
 		"history": `{"key":"shop/d/2"}`,
 		"query":   `{"index":"by-kind","eq":["a"]}`,
 		"entries": `{"prefix":"shop/d/"}`,
-		// These start by reading their reservation.
-		"capture": `{"key":"shop/holds/1","adds":[{"key":"shop/wallets/bob","amount":"3"}]}`,
-		"void":    `{"key":"shop/holds/2"}`,
 	}
 	writes := map[string]string{
 		"transfer": transfersOf(payment("1", 30)),
 		"batch":    batchOf("2", put("shop/k", "genuine")),
 		"reserve":  reservationOf("3"),
+		"capture":  `{"key":"shop/holds/1","adds":[{"key":"shop/wallets/bob","amount":"3"}],"data":"\"genuine\""}`,
+		"void":     `{"key":"shop/holds/2","data":"\"genuine\""}`,
+		"limit":    `{"key":"shop/wallets/limit","max":"30"}`,
+		"freeze":   `{"key":"shop/wallets/freeze"}`,
+		"unfreeze": `{"key":"shop/wallets/unfreeze"}`,
+		"close":    `{"key":"shop/wallets/close"}`,
+		"reopen":   `{"key":"shop/wallets/reopen"}`,
 	}
 	forEachAccessKey(t, func(t *testing.T, name, _ string) {
 		l := startLedger(t)
 		l.MustRun("index", "add", "by-kind", "--prefix", "shop/d/", "--field", "kind")
+		book := `{"records":"shop/holds/","terms_by":["` + cmp.Or(name, "anyone") + `"],"accounts":[{"prefix":"shop/wallets/","unit":"EUR"}]}`
 		rules := filepath.Join(t.TempDir(), "rules.json")
-		testkit.NoError(t, os.WriteFile(rules, []byte(`{"records":"shop/holds/","accounts":[{"prefix":"shop/wallets/","unit":"EUR"}]}`), 0o600))
+		testkit.NoError(t, os.WriteFile(rules, []byte(book), 0o600))
 		l.MustRun("accounts", "set", rules)
 		g := l.startGateway(name)
 		for path := range g.document.Paths.Map() {
@@ -106,23 +112,27 @@ func TestAlteringProxyIsCaughtOnEveryRoute(t *testing.T) {
 		g.call("reserve", reservationOf("1"), 200, "outcome=applied")
 		g.call("reserve", reservationOf("2"), 200, "outcome=applied")
 		g.call("reserve", strings.Replace(reservationOf("4"), "holds", "other", 1), 409, "rule=book_required", "key=shop/other/4")
+		for route, state := range map[string]string{"freeze": "frozen", "unfreeze": "open", "close": "closed", "reopen": "open"} {
+			g.call("limit", strings.Replace(writes[route], "}", `,"min":"-7"}`, 1), 200, "terms.min=-7", "balance=0")
+			g.call(route, writes[route], 200, "terms.min=-7", "terms.state="+state)
+		}
 		for route, body := range reads {
 			g.proxy.editResponse.Store(replacing("genuine", "altered"))
 			g.call(route, body, 502, "code=verification_failed", "outcome_unknown=")
 			g.proxy.editResponse.Store(nil)
 			g.call(route, body, 200)
 		}
-		g.proxy.editRequest.Store(replacing("genuine", "altered", `"-30"`, `"-31"`, `"30"`, `"31"`))
+		g.proxy.editRequest.Store(replacing("genuine", "altered", `"-30"`, `"-31"`, `"30"`, `"31"`, `"state":`, `"min":"none","state":`))
 		for route, body := range writes {
 			g.call(route, body, 502, "code=verification_failed", "outcome_unknown=true")
 		}
 		g.call("transfer", transfersOf(payment("2", 30), payment("3", 1)), 200,
 			"results.0.outcome=unknown", "results.0.error.code=verification_failed")
 
-		// The record is intact, so only the balances show a retry that the transfer was altered.
+		// The node has recorded the altered transfer, so the retry does not take it for its own.
 		g.proxy.editRequest.Store(nil)
-		g.call("transfer", writes["transfer"], 502, "code=verification_failed")
-		want := fmt.Sprintf("scribe_gateway_verification_failures_total %d\n", len(reads)+len(writes)+2)
+		g.call("transfer", writes["transfer"], 200, "results.0.outcome=conflict")
+		want := fmt.Sprintf("scribe_gateway_verification_failures_total %d\n", len(reads)+len(writes)+1)
 		if _, metrics := g.send("GET", "/metrics", ""); !strings.Contains(metrics, want) {
 			t.Errorf("the metrics lack %q", want)
 		}

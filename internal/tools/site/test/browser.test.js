@@ -95,7 +95,7 @@ for (const [query, wanted] of Object.entries({
   "rotate master key": /operations\/keys-at-rest.html#rotate-the-master-key$/,
   GDPR: /guides\/erasure.html$/,
   "authorization capture": /guides\/transfers.html#hold-money$/,
-  "freeze account": /guides\/transfers.html#freeze-an-account$/,
+  "freeze account": /guides\/transfers.html#limit-freeze-or-close-an-account$/,
   refund: /guides\/transfers.html#refunds-and-chargebacks$/,
   "unit test": /guides\/(python|typescript|embedded).html#unit-test-/,
   pytest: /guides\/python.html#unit-test-your-application$/,
