@@ -1,7 +1,6 @@
 package gateway
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"net/http"
@@ -97,7 +96,7 @@ func TestAlteringProxyIsCaughtOnEveryRoute(t *testing.T) {
 	forEachAccessKey(t, func(t *testing.T, name, _ string) {
 		l := startLedger(t)
 		l.MustRun("index", "add", "by-kind", "--prefix", "shop/d/", "--field", "kind")
-		book := `{"records":"shop/holds/","terms_by":["` + cmp.Or(name, "anyone") + `"],"accounts":[{"prefix":"shop/wallets/","unit":"EUR"}]}`
+		book := `{"records":"shop/holds/","terms_by":["` + name + `"],"accounts":[{"prefix":"shop/wallets/","unit":"EUR"}]}`
 		rules := filepath.Join(t.TempDir(), "rules.json")
 		testkit.NoError(t, os.WriteFile(rules, []byte(book), 0o600))
 		l.MustRun("accounts", "set", rules)
