@@ -218,6 +218,13 @@ def test_an_altered_change_is_detected(bank: Bank, body: bytes, hides_it: bool) 
 
 
 @verified
+def test_a_missing_account_cannot_pass_for_an_open_one(bank: Bank) -> None:
+    bank.proxy.handle = on_path("/v1/terms/", lambda c: with_body(c, b'{"min":"rules"}').forward())
+    with pytest.raises(scribe.OutcomeUnknownError, match="did not exist"):
+        bank.client.unfreeze_account(f"{bank.ann}-typo")
+
+
+@verified
 def test_a_plain_add_does_not_pass_for_a_change(bank: Bank, prefix: str) -> None:
     key = f"bank/outside/{prefix}"  # In a book, the node commits every add.
 

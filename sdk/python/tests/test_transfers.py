@@ -453,14 +453,15 @@ def test_a_rejection_is_definite_only_if_no_attempt_can_have_arrived(
 @one_kind
 def test_a_listed_problem_is_not_repeated(wallet: Wallet) -> None:
     problems = [(503, "key_store_unavailable"), (500, "internal"), (504, "outcome_unknown")]
+    problems.append((422, "idempotency_mismatch"))
 
     def reject(result: Any) -> None:
         result["problem"] = json.loads(problem(*problems.pop(0)).body)
 
     wallet.proxy.handle = alter_results(reject)
-    results = wallet.client.transfer_many([wallet.order(i, 1) for i in range(3)])
+    results = wallet.client.transfer_many([wallet.order(i, 1) for i in range(4)])
     errors = [type(result.error) for result in results]
-    assert errors == [scribe.ServerError, *[scribe.OutcomeUnknownError] * 2]
+    assert errors == [scribe.ServerError, *[scribe.OutcomeUnknownError] * 3]
     assert wallet.take_paths() == [TRANSFERS]
 
 
@@ -612,7 +613,7 @@ def test_an_invented_decline_is_not_accepted(
 
     def invent(call: Call) -> Reply:
         [sent] = list_sent(call)
-        result = {"key": sent.pop("key"), "seq": 1 << 20, "time": "2027-01-01T00:00:00Z"}
+        result = {"key": sent.pop("key"), "seq": 1 << 20, "time": "2027-01-01T00:00:00.000001Z"}
         if is_forwarded:
             result = json.loads(call.forward().body)
             del result["record"]
@@ -623,7 +624,11 @@ def test_an_invented_decline_is_not_accepted(
     wallet.proxy.handle = on_path(TRANSFERS, invent)
     [result] = wallet.client.transfer_many([wallet.order(1, 10)])
     is_corrected = is_forwarded and not has_record  # The client derives the outcome itself.
-    assert result.outcome == ("applied_before" if is_corrected else "unknown")
+    if is_corrected:
+        assert result.outcome == "applied_before"
+    else:
+        assert result.error
+        assert isinstance(result.error.__cause__, scribe.VerificationError | scribe.RollbackError)
 
     wallet.proxy.handle = Call.forward
     assert wallet.pay(1, 10).outcome == ("applied_before" if is_forwarded else "applied")
@@ -662,6 +667,24 @@ def test_a_stored_false_decline_is_not_accepted(
 
     wallet.proxy.handle = on_path(TRANSFERS, store)
     assert_forged(*wallet.client.transfer_many([wallet.order(1, 10, "text")]))
+
+
+@verified
+def test_adds_without_commitments_are_not_accepted(wallet: Wallet) -> None:
+    def send_as_batch(call: Call) -> Reply:
+        [sent] = list_sent(call)
+        key, record = sent.pop("key"), json.dumps(sent | {"outcome": "applied"})
+        put = {"op": "put", "key": key, "value": record, "if_none_match": "*"}
+        ops = [put | {"content_type": "application/json;kind=transfer"}]
+        ops += [{"op": "add", "key": add["key"], "amount": add["amount"]} for add in sent["adds"]]
+        batch = replace(with_body(call, json.dumps({"ops": ops}).encode()), target="/v1/batch")
+        result = json.loads(batch.forward().body)
+        result |= {"outcome": "applied", "seq": result["first_seq"], "record": record}
+        return Reply(body=json.dumps(result).encode())
+
+    wallet.proxy.handle = on_path(TRANSFERS, send_as_batch)
+    with pytest.raises(scribe.OutcomeUnknownError, match="do not commit"):
+        wallet.pay(1, 10)
 
 
 @verified

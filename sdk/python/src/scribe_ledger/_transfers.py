@@ -17,6 +17,7 @@ from ._errors import (
     OutcomeUnknownError,
     ScribeError,
     ServerError,
+    is_mismatch,
     outcome_unknown,
     transfer_unknown,
     unproven_write,
@@ -55,7 +56,8 @@ class _Submission:
 
     def fail(self, error: Exception) -> None:
         """Set the result "unknown". Its error is definite only if no attempt can have arrived."""
-        if self.may_be_made or isinstance(error, OutcomeUnknownError):
+        # The salt is new, so a mismatch means that an altered attempt was applied.
+        if self.may_be_made or isinstance(error, OutcomeUnknownError) or is_mismatch(error):
             error = transfer_unknown(error)
         elif isinstance(error, ServerError) and error.code in _HOLD_ERRORS:
             error = _HOLD_ERRORS[error.code](str(error))
