@@ -246,6 +246,19 @@ const CALLS = {
   async void(client, c, result) {
     result.outcomes = [await toHoldOutcome(client.void(c.transfers[0].key))];
   },
+  async change_terms(client, c, result) {
+    const { state, ...texts } = c.terms;
+    const toBound = (text) => (text === "none" || text === "rules" ? text : BigInt(text));
+    const limits = Object.entries(texts).map(([name, text]) => [name, toBound(text)]);
+    const calls = {
+      frozen: () => client.freezeAccount(c.key),
+      open: () => client.unfreezeAccount(c.key),
+      limit: () => client.limitAccount(c.key, Object.fromEntries(limits)),
+    };
+    const { seq, balance, terms } = await calls[state ?? "limit"]();
+    const [min, max] = [terms.min?.toString(), terms.max?.toString()];
+    Object.assign(result, { seq, balances: [balance], terms: { min, max, state: terms.state } });
+  },
   async erase(client, c, result) {
     const options = { allPrefixes: c.key === ALL_PREFIXES_SUBJECT, acceptPlaintext: true };
     const { seq, checkpoint } = await client.erase(c.key, options);
