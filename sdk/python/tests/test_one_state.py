@@ -23,15 +23,10 @@ type Read = Callable[[scribe.Client], object]
 
 
 def pay_twice(client: scribe.Client) -> object:
-    """The first transfer is rejected, which is proven in the state before the second."""
-    transfers = [
-        scribe.Transfer(f"pay/{uuid4()}", [scribe.Add("sum", -n, min=0), scribe.Add("payee", n)])
-        for n in (100, 1)
-    ]
-    declined, _ = client.transfer_many(transfers)
-    if declined.error:
-        raise declined.error
-    return declined
+    """The amounts of a redelivery are proven against the state before its adds."""
+    key, adds = f"pay/{uuid4()}", [scribe.Add("payer", -1), scribe.Add("payee", 1)]
+    client.transfer(key, adds)
+    return client.transfer(key, adds)
 
 
 READS: dict[str, tuple[bool, Read]] = {  # with the option signed_answers
@@ -40,7 +35,7 @@ READS: dict[str, tuple[bool, Read]] = {  # with the option signed_answers
     "range": (False, lambda c: list(c.range("doc/", page_size=1))),
     "query": (True, lambda c: list(c.query("by-kind", eq="x", page_size=1))),
     "evidence": (False, lambda c: c.evidence(index="by-kind", eq="x")),
-    "rejected transfer": (False, pay_twice),
+    "redelivered transfer": (False, pay_twice),
 }
 
 
