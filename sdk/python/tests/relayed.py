@@ -268,6 +268,21 @@ class RelayedCall:
             outcome = {"outcome": "unknown"} | _to_hold_failure(error)
         self._result["outcomes"] = [outcome]
 
+    async def _change_terms(self) -> None:
+        key, change = self._call["key"], self._call["terms"]
+        if "state" not in change:
+            limits = {n: b if b in ("none", "rules") else int(b) for n, b in change.items()}
+            call = self._client.limit_account(key, **limits)
+        elif change["state"] == "frozen":
+            call = self._client.freeze_account(key)
+        else:
+            call = self._client.unfreeze_account(key)
+
+        account = await result_of(call)
+        terms = {n: str(term) for n, term in account.terms.to_dict().items() if term is not None}
+        self._result |= _to_claim(account.proven)
+        self._result |= {"seq": account.seq, "balances": [account.balance], "terms": terms}
+
     async def _erase(self) -> None:
         receipt = await result_of(self._client.erase(self._call["key"], accept_plaintext=True))
         self._result["seq"] = receipt.seq
