@@ -37,10 +37,12 @@
 //   - Query JSON documents: [Client.Query], [Client.Uncovered].
 //   - Manage the indexes of queries: [Client.AddIndex], [Client.AwaitIndex], [Client.Indexes],
 //     [Client.RebuildIndex], [Client.DropIndex].
-//   - Move money: [Client.SubmitTransfer], [Client.SubmitTransfers].
+//   - Move money: [Client.SubmitTransfer], [Client.SubmitTransfers], [Client.SubmitTransferList].
 //   - Hold money: [Client.Reserve], [Client.Capture], [Client.Void], [Client.ExpireHold].
 //   - Make the ledger enforce double entry: [Client.SetAccountRules], [Client.Books],
 //     [Client.DropAccountRules].
+//   - Change the terms of one account: [Client.LimitAccount], [Client.FreezeAccount],
+//     [Client.UnfreezeAccount], [Client.CloseAccount], [Client.ReopenAccount].
 //   - Change one balance, or list its changes with their amounts: [Client.Add], [Client.Statement].
 //   - Close the client: [Client.Close], [Client.CloseIdleConnections].
 //
@@ -123,7 +125,9 @@
 // # Transfers
 //
 // [Client.SubmitTransfer] moves amounts between balances, and gives each payment id one outcome,
-// however often and by whichever client it is submitted. See the [transfers guide].
+// however often and by whichever client it is submitted. The node decides that outcome, with the bounds
+// of the book and the [AccountTerms], and a client with verifier keys proves it. [TermsOf] returns the
+// terms in a balance that was read. See the [transfers guide].
 //
 // # Transactions
 //
@@ -300,7 +304,7 @@ package client
 //	watch        watches
 //	tx           transactions
 //	writer       bulk writes
-//	accounts     the rules of books
+//	accounts     the rules of books, and the terms of accounts
 //	transfer     transfers between balances, singly and in lists
 //	statement    the changes of a balance, with their batches and transfers
 //	subject      erasure and its receipts

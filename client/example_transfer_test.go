@@ -54,3 +54,43 @@ func ExampleClient_SubmitTransfer() {
 	// accounts/alice has only 30
 	// accounts/bob has 70, proven: true
 }
+
+// The ledger applies the bounds of a book and the terms of each account, so a payment states neither.
+func ExampleClient_FreezeAccount() {
+	ctx := context.Background()
+	c, err := embedded.OpenMemory()
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer c.Close()
+
+	rules := client.AccountRules{Records: "payments/", Accounts: []client.AccountLine{{Prefix: "accounts/", Unit: "EUR", Min: "0"}}}
+	if _, err := c.SetAccountRules(ctx, rules); err != nil {
+		log.Fatal(err)
+	}
+	pay := func(id string) client.TransferResult {
+		result, err := c.SubmitTransfer(ctx, client.Transfer{Key: "payments/" + id, Adds: []client.TransferAdd{
+			{Key: "accounts/alice", Amount: big.NewInt(-70)},
+			{Key: "accounts/bob", Amount: big.NewInt(70)},
+		}})
+		if err != nil {
+			log.Fatal(err)
+		}
+		return result
+	}
+	fmt.Println("without an overdraft:", pay("1").Reason.Code)
+
+	if _, err := c.LimitAccount(ctx, "accounts/alice", client.AccountLimits{Min: "-500"}); err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println("with an overdraft:", pay("2").Outcome)
+
+	if _, err := c.FreezeAccount(ctx, "accounts/alice"); err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println("after the freeze:", pay("3").Reason.Code)
+	// Output:
+	// without an overdraft: bound_violated
+	// with an overdraft: applied
+	// after the freeze: account_frozen
+}

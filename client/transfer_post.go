@@ -286,7 +286,7 @@ func (s *listSender) sendRequest(ctx context.Context) []TransferResult {
 	}
 	results := s.acceptReplies(ctx, transfers, replies)
 	for i, t := range transfers {
-		isSkipped := s.request.skipRejected && replies[i].isRejection() && isOwnProblem(replies[i].err)
+		isSkipped := s.request.skipRejected && !isOutcomeUnknown(results[i].Err) && isOwnProblem(replies[i].err)
 		if results[i].Outcome != TransferUnknown || isSkipped {
 			continue
 		}

@@ -36,6 +36,9 @@ func (t *Transfer) newCall() (*transferCall, error) {
 	if err := checkSubject(t.Subject); err != nil {
 		return nil, err
 	}
+	if len(t.Adds) > transfer.MaxAdds {
+		return nil, fmt.Errorf("it has %d adds, and the limit is %d", len(t.Adds), transfer.MaxAdds)
+	}
 	data, err := json.Marshal(t.Data)
 	if err != nil {
 		return nil, fmt.Errorf("its data is not JSON: %w", err)
@@ -104,7 +107,8 @@ func (t *transferCall) beginAttempt() bool {
 
 // failAttempt records the error of an attempt, which has made nothing unless its outcome is unknown.
 func (t *transferCall) failAttempt(err error) {
-	if isOutcomeUnknown(err) {
+	// The salt is new, so a mismatch means that an attempt was altered on its way, and has stored a record.
+	if isOutcomeUnknown(err) || IsCode(err, CodeIdempotencyMismatch) {
 		return
 	}
 	t.mu.Lock()

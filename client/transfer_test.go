@@ -286,6 +286,7 @@ func TestInvalidTransfersAreNotSent(t *testing.T) {
 		"exceeds its maximum": {Key: "t", Adds: []TransferAdd{debit, {Key: "b", Amount: credit.Amount, Min: credit.Amount, Max: debit.Amount}}},
 		"more than 4096":      {Key: strings.Repeat("t", 4092), Adds: valid.Adds, Subject: "ann"},
 		"both its key":        {Key: "a", Adds: valid.Adds},
+		"the limit is 10000":  {Key: "t", Adds: slices.Repeat(valid.Adds, 5001)},
 		"only a debit":        {Key: "t", Adds: []TransferAdd{debit, {Key: "b", Amount: credit.Amount, Force: true}}},
 		"only a reservation":  {Key: "t", Hold: &HoldStep{Action: HoldVoid, Timeout: time.Hour}},
 		"action of its hold":  {Key: "t", Hold: &HoldStep{}},

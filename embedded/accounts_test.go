@@ -22,19 +22,23 @@ func bookOf(records, accounts string) client.AccountRules {
 	return client.AccountRules{Records: records, Accounts: []client.AccountLine{{Prefix: accounts, Unit: "EUR", Min: "0"}}}
 }
 
-func TestRulesAndHoldsSurviveReopening(t *testing.T) {
+func TestRulesTermsAndHoldsSurviveReopening(t *testing.T) {
 	ctx, dir := t.Context(), t.TempDir()
 	c := mustOpen(t, dir)
 	put(t, c, "w/ann", "100")
 	_, err := c.SetAccountRules(ctx, bookOf("t/", "w/"))
 	testkit.NoError(t, err)
 
-	reservation := client.Reservation{Key: "t/1", Debit: client.TransferAdd{Key: "w/ann", Amount: big.NewInt(-50)}, Timeout: time.Hour}
-	_, err = c.Reserve(ctx, reservation)
-	wantViolation(t, err, "minimum", "w/ann")
-
-	reservation.Debit.Min = new(big.Int)
-	_, err = c.Reserve(ctx, reservation)
+	reserve := func(key string, amount int64, wantReason client.Code) {
+		t.Helper()
+		result, err := c.Reserve(ctx, client.Reservation{Key: key, Debit: client.TransferAdd{Key: "w/ann", Amount: big.NewInt(-amount)}, Timeout: time.Hour})
+		if err != nil || result.Reason.Code != wantReason {
+			t.Errorf("%s: got %+v and %v, want the reason %q", key, result, err, wantReason)
+		}
+	}
+	reserve("t/excess", 101, client.CodeBoundViolated)
+	reserve("t/1", 50, "")
+	_, err = c.FreezeAccount(ctx, "w/ann")
 	testkit.NoError(t, err)
 	wantValue(t, c, "w/ann+held", "50")
 	testkit.NoError(t, c.Close())
@@ -42,6 +46,7 @@ func TestRulesAndHoldsSurviveReopening(t *testing.T) {
 	c = mustOpen(t, dir)
 	_, err = c.Put(ctx, "w/ann", []byte("1000"), client.PutOptions{})
 	wantViolation(t, err, "transfers_only", "w/ann")
+	reserve("t/frozen", 1, client.CodeAccountFrozen)
 
 	_, err = c.Capture(ctx, client.Transfer{Key: "t/1", Adds: []client.TransferAdd{{Key: "w/shop", Amount: big.NewInt(30)}}})
 	testkit.NoError(t, err)

@@ -69,7 +69,7 @@ func (c *caller) editWrites(oldAndNew ...string) transportFunc {
 	edit := strings.NewReplacer(oldAndNew...).Replace
 	l := liar{c, func(_ *http.Request, body string) string { return edit(body) }, func(_ string, m *message) { m.body = edit(m.body) }}
 	return func(r *http.Request) (*http.Response, error) {
-		if r.URL.Path == "/v1/batch" || r.URL.Path == "/v1/stream" {
+		if r.URL.Path == "/v1/batch" || r.URL.Path == "/v1/stream" || r.URL.Path == "/v1/transfers" {
 			return l.RoundTrip(r)
 		}
 		return c.http.Transport.RoundTrip(r)

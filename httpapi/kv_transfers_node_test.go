@@ -70,21 +70,21 @@ func TestTransferHasOneOutcome(t *testing.T) {
 				t.Errorf("%s is declined with %s, want %s", transfer.Key, got, want)
 			}
 		}
-		wantDecline(c, toShop("early", 1), "{key_not_found t/ann <nil>}")
+		wantDecline(c, toShop("early", 1), "{key_not_found t/ann <nil> <nil> }")
 		topUp(t, c, 100)
 		applied := wantOutcome(t, c, toShop("1", 70), client.TransferApplied)
 		if applied.Receipt.Balances != "30 70" || applied.Receipt.Committed != (o.Verifiers != nil) {
 			t.Errorf("the receipt is %+v", applied.Receipt)
 		}
-		wantDecline(c, toShop("2", 70), "{bound_violated t/ann 30}")
+		wantDecline(c, toShop("2", 70), "{bound_violated t/ann 30 0 request}")
 		topUp(t, c, 100)
 
 		for _, c := range []*client.Client{c, second} {
 			if got := wantOutcome(t, c, toShop("1", 70), client.TransferAppliedBefore); got.Seq != applied.Seq {
 				t.Errorf("the record is entry %d, want %d", got.Seq, applied.Seq)
 			}
-			wantDecline(c, toShop("early", 1), "{key_not_found t/ann <nil>}")
-			wantDecline(c, toShop("2", 70), "{bound_violated t/ann 30}")
+			wantDecline(c, toShop("early", 1), "{key_not_found t/ann <nil> <nil> }")
+			wantDecline(c, toShop("2", 70), "{bound_violated t/ann 30 0 request}")
 			wantOutcome(t, c, toShop("1", 71), client.TransferConflict)
 			wantOutcome(t, c, toShop("2", 1), client.TransferConflict)
 		}
@@ -145,19 +145,13 @@ func TestTransferOutlastsItsErasedData(t *testing.T) {
 	})
 }
 
-// interceptBatches returns a transport that passes each batch, with its body, to send.
-func (c *caller) interceptBatches(send func(r *http.Request, body string) (*http.Response, error)) transportFunc {
+// interceptTransfers returns a transport that passes each request for transfers to send.
+func (c *caller) interceptTransfers(send transportFunc) transportFunc {
 	return func(r *http.Request) (*http.Response, error) {
-		if r.URL.Path != "/v1/batch" {
+		if r.URL.Path != "/v1/transfers" {
 			return c.http.Transport.RoundTrip(r)
 		}
-		body, err := io.ReadAll(r.Body)
-		if err != nil {
-			return nil, err
-		}
-		r = r.Clone(r.Context())
-		r.Body = io.NopCloser(strings.NewReader(string(body)))
-		return send(r, string(body))
+		return send(r)
 	}
 }
 
@@ -176,55 +170,44 @@ func TestTransferIsInterrupted(t *testing.T) {
 		c, forward := n.connect(other, nil), n.http.Transport.RoundTrip
 		topUp(t, c, 10)
 
-		losesResponses := n.interceptBatches(func(r *http.Request, _ string) (*http.Response, error) {
-			if response, err := forward(r); err == nil {
+		loseResponses := func(count int) *client.Client {
+			return n.connect(o, n.interceptTransfers(func(r *http.Request) (*http.Response, error) {
+				response, err := forward(r)
+				count--
+				if err != nil || count < 0 {
+					return response, err
+				}
 				response.Body.Close()
-			}
-			return nil, io.ErrUnexpectedEOF
-		})
-		wantUnknownTransfer(t, n.connect(o, losesResponses), toShop("lost", 10))
+				return nil, io.ErrUnexpectedEOF
+			}))
+		}
+		wantUnknownTransfer(t, loseResponses(100), toShop("lost", 10))
 		wantOutcome(t, c, toShop("lost", 10), client.TransferAppliedBefore)
 
-		losesDeclines := n.interceptBatches(func(r *http.Request, body string) (*http.Response, error) {
-			if strings.Contains(body, "declined") {
-				return nil, io.ErrUnexpectedEOF
-			}
-			return forward(r)
-		})
-		wantUnknownTransfer(t, n.connect(o, losesDeclines), toShop("unrecorded", 10))
+		wantUnknownTransfer(t, loseResponses(100), toShop("lost-decline", 10))
+		wantOutcome(t, loseResponses(1), toShop("resent-decline", 10), client.TransferDeclined)
 		topUp(t, c, 10)
-		wantOutcome(t, c, toShop("unrecorded", 10), client.TransferApplied)
+		wantOutcome(t, c, toShop("lost-decline", 10), client.TransferDeclined)
 
-		isOvertaken := n.interceptBatches(func(r *http.Request, body string) (*http.Response, error) {
-			if strings.Contains(body, "declined") {
-				topUp(t, c, 10)
-				wantOutcome(t, c, toShop("overtaken", 10), client.TransferApplied)
-			}
-			return forward(r)
-		})
-		wantOutcome(t, n.connect(o, isOvertaken), toShop("overtaken", 10), client.TransferAppliedBefore)
-		n.wantValue("t/shop", "30", "")
+		// The resend has the salt of the first attempt, so the call learns that it has moved the money.
+		wantOutcome(t, loseResponses(1), toShop("resent", 10), client.TransferApplied)
+		n.wantValue("t/shop", "20", "")
 	})
 }
 
 func TestLiesAboutTransfers(t *testing.T) {
 	withEachProof(t, func(t *testing.T, n *caller, o client.Options) {
 		topUp(t, n.connect(o, nil), 100)
-		dropsCommitments := n.interceptBatches(func(r *http.Request, _ string) (*http.Response, error) {
-			r.Header.Del("X-Scribe-Commit")
-			return n.http.Transport.RoundTrip(r)
-		})
 		for id, lie := range map[string]http.RoundTripper{
-			"uncommitted":      dropsCommitments,
-			"another-amount":   n.editWrites(`"amount":"10"`, `"amount":"11"`),
-			"another-outcome":  n.editWrites("applied", "applies"),
+			"other-amounts":    n.editWrites(`10"`, `11"`),
+			"another-outcome":  n.editWrites("applied", "declined"),
+			"other-data":       n.editWrites(`{"id":`, `{"Id":`),
 			"invented-decline": n.editWrites(`"min":"0"`, `"min":"500"`),
 		} {
 			if err := wantUnknownTransfer(t, n.connect(o, lie), toShop(id, 10)); !client.Refused(err) {
 				t.Errorf("%s: %v", id, err)
 			}
 		}
-		n.want(404, "GET /v1/kv/t/transfers/invented-decline")
 	})
 }
 
@@ -232,7 +215,7 @@ func TestSubmitTransfers(t *testing.T) {
 	withEachPayer(t, func(t *testing.T, n *caller, o, _ client.Options) {
 		var lists atomic.Int32
 		c := n.connect(o, transportFunc(func(r *http.Request) (*http.Response, error) {
-			if r.URL.Path == "/v1/stream" {
+			if r.URL.Path == "/v1/transfers" {
 				lists.Add(1)
 			}
 			return n.http.Transport.RoundTrip(r)
@@ -258,8 +241,8 @@ func TestSubmitTransfers(t *testing.T) {
 		if got := fmt.Sprint(counts); got != want || results[len(results)-1].Err == nil {
 			t.Errorf("got %s, want %s", got, want)
 		}
-		if lists.Load() == 0 {
-			t.Error("the transfers have shared no request")
+		if lists.Load() != 2 {
+			t.Errorf("the transfers have taken %d requests, want 2", lists.Load())
 		}
 		n.wantValue("t/shop", "265", "")
 	})

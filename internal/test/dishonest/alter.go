@@ -20,19 +20,21 @@ type alteration struct {
 	name string
 	// apply changes the request if it can, and describes the change.
 	apply func(*rand.Rand, *request) string
+	// edit, if set, changes the response. It gets the request as the client has sent it.
+	edit func(*rand.Rand, *request, *exchange)
 }
 
 var (
-	keepingAll = alteration{"change nothing", func(*rand.Rand, *request) string { return "" }}
+	keepingAll = alteration{name: "change nothing", apply: func(*rand.Rand, *request) string { return "" }}
 
-	droppingParameter = alteration{"drop a parameter", dropParameter}
-	changingParameter = alteration{"change a parameter", changeParameter}
-	droppingHeader    = alteration{"drop a header", dropHeader}
-	droppingPositions = alteration{"drop the positions", dropPositions}
-	askingOlderState  = alteration{"ask for an older state", askForOlderState}
-	changingQuestion  = alteration{"change the request for a proof", changeProofRequest}
-	droppingCondition = alteration{"drop a condition", dropCondition}
-	changingAmounts   = alteration{"change the amounts", changeAmounts}
+	droppingParameter = alteration{name: "drop a parameter", apply: dropParameter}
+	changingParameter = alteration{name: "change a parameter", apply: changeParameter}
+	droppingHeader    = alteration{name: "drop a header", apply: dropHeader}
+	droppingPositions = alteration{name: "drop the positions", apply: dropPositions}
+	askingOlderState  = alteration{name: "ask for an older state", apply: askForOlderState}
+	changingQuestion  = alteration{name: "change the request for a proof", apply: changeProofRequest}
+	droppingCondition = alteration{name: "drop a condition", apply: dropCondition}
+	changingAmounts   = alteration{name: "change the amounts", apply: changeAmounts}
 
 	readAlterations = []alteration{droppingParameter, changingParameter, changingParameter, droppingHeader,
 		droppingPositions, askingOlderState, changingQuestion}
@@ -178,8 +180,9 @@ type listedHeaders = [len(listwire.WriteHeaders)]string
 type operation = map[string]json.RawMessage
 
 // editWrites calls editHeader for each header of a write, and editOps for each batch. It does so for a
-// single write, and for each write of a list.
+// single write, and for each write of a list. The adds of a transfer count as a batch.
 func editWrites(in *request, editHeader func(name, value string) string, editOps func([]operation) []operation) {
+	editTransfers(in, func(t object) { editAdds(t, editOps) })
 	if in.url.Path == "/v1/stream" {
 		var edited []byte
 		err := listwire.DecodeWrites(in.body, func(decoded *listwire.Write) error {
@@ -229,8 +232,9 @@ func editBatch(body []byte, edit func([]operation) []operation) []byte {
 
 func keepHeader(_, value string) string { return value }
 
-// renameWrites gives each write of a request another idempotency key.
+// renameWrites gives each write of a request another idempotency key, and each transfer another salt.
 func renameWrites(r *rand.Rand, in *request) string {
+	editTransfers(in, func(t object) { replaceSalt(r, t) })
 	editWrites(in, func(name, value string) string {
 		if name == "Idempotency-Key" && value != "" {
 			return fmt.Sprint("copy-", r.Uint64())
@@ -241,7 +245,7 @@ func renameWrites(r *rand.Rand, in *request) string {
 }
 
 func dropCondition(r *rand.Rand, in *request) string {
-	dropped := pick(r, [][]string{{"min", "max"}, {"min", "max", "if_match"}, {"if_match", "check"}, {"if_none_match", "check"}})
+	dropped := pick(r, [][]string{{"min", "max"}, {"min", "max", "if_match", "if_exists"}, {"if_match", "if_exists", "check"}, {"if_none_match", "check"}})
 	editWrites(in, func(name, value string) string {
 		if strings.HasPrefix(name, "If-") {
 			return ""

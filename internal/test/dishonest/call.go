@@ -103,6 +103,7 @@ const (
 	KeyPrefixes     Op = "key_prefixes"
 	Books           Op = "books" // a period
 	PeriodStatement Op = "period_statement"
+	ChangeTerms     Op = "change_terms" // of the account Key, to Terms
 )
 
 // A Call is one call of a client. Its JSON form is the request to the driver of an SDK. A field with
@@ -134,6 +135,7 @@ type Call struct {
 	Writes    []Write    `json:"writes,omitzero"`
 	Prove     bool       `json:"prove,omitzero"`
 	Transfers []Transfer `json:"transfers,omitzero"`
+	Terms     Terms      `json:"terms,omitzero"`
 
 	IdempotencyKey string `json:"idempotency_key,omitzero"` // of a put, a delete, an add or a batch
 	Calls          []Call `json:"calls,omitzero"`
@@ -242,6 +244,7 @@ type Result struct {
 	Balances []int64   `json:"balances,omitzero"` // after each add
 	Repeated bool      `json:"repeated,omitzero"`
 	Outcomes []Outcome `json:"outcomes,omitzero"`
+	Terms    Terms     `json:"terms,omitzero"`
 	Report   *Report   `json:"report,omitzero"`
 
 	Results []Result           `json:"results,omitzero"`

@@ -19,11 +19,12 @@ var coveredMethods = map[Op]string{
 	Get: "Get", GetStream: "GetReader", GetMany: "GetMany", History: "History", Range: "Range", Query: "Query",
 	Entries: "Entries", Watch: "Watch", WatchBatches: "WatchBatches", Statement: "Statement", Evidence: "MakeEvidence",
 	Put: "Put", PutStream: "PutReader", Delete: "Delete", Add: "Add", Batch: "Batch BatchProven BatchProvenAfter",
-	BulkWrite: "NewWriter", Transact: "Transact TransactWith", Pay: "SubmitTransfer SubmitTransfers",
+	BulkWrite: "NewWriter", Transact: "Transact TransactWith", Pay: "SubmitTransfer SubmitTransfers SubmitTransferList",
 	Erase: "Erase EraseAllPrefixes EraseWithOptions", ErasureReceipt: "ErasureReceipt", SubjectRecords: "SubjectRecords",
 	Verify: "Verify", VerifyLatest: "VerifyLatest", VerifyRange: "VerifyRange", SizeBefore: "SizeBefore",
 	Checkpoint: "Checkpoint CurrentCheckpoint Accept", KeyPrefixes: "KeyPrefixes", Audited: "Audited",
 	Reserve: "Reserve", Capture: "Capture", Void: "Void",
+	ChangeTerms: "LimitAccount FreezeAccount UnfreezeAccount",
 }
 
 // unverifiedMethods has the other methods, by the reason why the search does not call them.
@@ -35,7 +36,7 @@ var unverifiedMethods = map[string]string{
 		DescribeSubject Document FetchBundle FetchKeyChanges FetchProof FetchVerifiers FindErasedPuts FindErasedSubjects
 		FindNamesakes FindWriterPrefixes Health HeldSubjects Indexes Keys ListKeys Members Outcome Ping PlaintextVersions
 		Retentions SearchPlaintext Status Subjects Tenant Tenants TierStatus Uncovered`,
-	"is the covered method Void, after a look at two clocks":                                `ExpireHold`,
+	"sends another action or state than a covered method, and is verified like it":          `CloseAccount ExpireHold ReopenAccount`,
 	"is proven, but only Go has it, and package e2e/forward tests it against a false claim": `ReservedPrefix`,
 	"is an operator's request, whose response has no proof": `AddIndex AddKey BackUpKeyStore CloseTenant
 		CloseTenantWithOptions CloseTenantWithProgress Compact ConfirmBackup ConfirmUpgrade CreateTenant CreateTenantIfAbsent

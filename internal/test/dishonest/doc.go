@@ -4,8 +4,9 @@
 //
 // # Lies
 //
-// The relay has no signing key, so each of its responses is or was true, but it may be the response
-// to another request, or to the same request in an older state.
+// The relay has no signing key, so each of its proofs is or was true, but it may be the response
+// to another request, or to the same request in an older state. It also edits the unsigned results of
+// transfers and of changes of terms.
 //
 // [Search] draws calls and the relay's behavior from a seed. It describes each call and its result
 // in a form that is the same for every [Client], so one oracle judges the Go client, the reports,
@@ -15,6 +16,8 @@
 //   - A read describes one state: the requested one, its cursor's, or one that is no older than the
 //     client knew when the call began. A feed omits and repeats nothing.
 //   - A write is judged at its own seq, and may have been applied despite an error.
+//   - The outcome of a transfer is that of its record. A record with the salt of the call has exactly the
+//     call's request, and its decline is true at its own seq.
 //   - An honest server that lags, or an invalid cursor, is never called a violation.
 //
 // To cover a new call, give it a row in callKinds, a case in each Client that has the call, and an

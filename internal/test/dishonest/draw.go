@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"time"
+
+	"github.com/scribe-ledger/scribe/client"
 )
 
 // A callKind is a call that the search can make.
@@ -40,6 +42,7 @@ var callKinds = []callKind{
 	{Reserve, 1, (*drawer).drawHold, (*trial).judgeHold},
 	{Capture, 2, (*drawer).drawHold, (*trial).judgeHold},
 	{Void, 1, (*drawer).drawHold, (*trial).judgeHold},
+	{ChangeTerms, 2, (*drawer).drawTerms, (*trial).judgeTerms},
 	{Erase, 1, (*drawer).drawSubject, (*trial).judgeErasure},
 
 	{Verify, 1, (*drawer).drawKey, (*trial).judgeRead},
@@ -282,7 +285,7 @@ func (d *drawer) drawTransfers(c *Call) {
 	for i := range pick(d.Rand, []int{1, 1, 3}) {
 		c.Transfers = append(c.Transfers, drawTransfer(d.Rand, fmt.Sprintf("%s%x-%d", recordPrefix, d.seed, i)))
 	}
-	earlier := d.ledger.entries.changes(recordPrefix)
+	earlier := filter(d.ledger.entries.changes(recordPrefix), func(e *client.Entry) bool { return e.SubjectID == "" })
 	if !d.oneIn(3) || len(earlier) == 0 {
 		return
 	}

@@ -105,12 +105,16 @@ func (s entryList) query(color string, withHistory bool) (results entryList, unc
 
 // A record is the stored form of a transfer.
 type record struct {
-	Outcome string
-	Adds    []struct {
+	Outcome, Salt string
+	Hold          struct{ Action, Timeout string }
+	Data          json.RawMessage
+	HasSubject    bool `json:"has_subject"`
+	Adds          []struct {
 		Key      string
 		Amount   int64  `json:",string"`
 		Min, Max *int64 `json:",string"`
 		IfExists bool   `json:"if_exists"`
+		Force    bool
 	}
 }
 
@@ -130,20 +134,28 @@ func (r *record) toWrites() (adds []Write) {
 	return adds
 }
 
+// firstAddSeq returns the seq of the first add of r, which is the entry seq.
+func (r *record) firstAddSeq(seq uint64) uint64 {
+	if r.HasSubject {
+		return seq + 2
+	}
+	return seq + 1
+}
+
 // isPaid reports whether the entry seq is an applied record, and its adds follow it within their bounds.
 func (s entryList) isPaid(seq uint64) bool {
 	r := s.recordAt(seq)
-	return r != nil && r.Outcome == "applied" && s.hasWritesAt(seq+1, r.toWrites()) && s[:seq].allows(r.toWrites())
+	return r != nil && r.Outcome == "applied" && s.hasWritesAt(r.firstAddSeq(seq), r.toWrites()) && s[:seq].allows(r.toWrites())
 }
 
 // transferOf returns the seq of the applied record that claims the entry seq with its amount.
 func (s entryList) transferOf(seq uint64) (recordSeq uint64, exists bool) {
-	const maxAdds = 2
-	for i := uint64(0); i < maxAdds && i < seq; i++ {
-		r := s.recordAt(seq - 1 - i)
-		if r != nil {
-			isClaimed := r.Outcome == "applied" && r.Adds[i].Key == s[seq].Key && r.Adds[i].Amount == s.amountOf(seq)
-			return seq - 1 - i, isClaimed
+	const maxDistance = 3 // the data and two adds
+	for distance := uint64(1); distance <= min(maxDistance, seq); distance++ {
+		if r := s.recordAt(seq - distance); r != nil {
+			i := seq - r.firstAddSeq(seq-distance)
+			isAdd := r.Outcome == "applied" && i < uint64(len(r.Adds))
+			return seq - distance, isAdd && r.Adds[i].Key == s[seq].Key && r.Adds[i].Amount == s.amountOf(seq)
 		}
 	}
 	return 0, false

@@ -85,7 +85,7 @@ type fate struct {
 // isWrite reports whether the request can change the ledger.
 func (r *request) isWrite() bool {
 	isKeyed := r.header.Get("Idempotency-Key") != ""
-	return isKeyed || r.url.Path == batchPath || r.url.Path == streamPath
+	return isKeyed || r.url.Path == batchPath || r.url.Path == streamPath || r.url.Path == transfersPath
 }
 
 // retention returns the time for which the request asks the node to remember its idempotency keys.

@@ -113,7 +113,7 @@ func (g *goCall) dispatch() error {
 		Verify: g.verify, VerifyLatest: g.verifyLatest, VerifyRange: g.verifyRange, SizeBefore: g.sizeBefore,
 		Checkpoint: g.checkpoint, KeyPrefixes: g.keyPrefixes, Audited: g.audited,
 		Books: g.books, PeriodStatement: g.periodStatement, Buffer: g.buffer,
-		Reserve: g.hold, Capture: g.hold, Void: g.hold,
+		Reserve: g.hold, Capture: g.hold, Void: g.hold, ChangeTerms: g.changeTerms,
 	}
 	return calls[g.Op]()
 }

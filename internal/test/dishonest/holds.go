@@ -47,28 +47,30 @@ func (g *goCall) submitHold() (result client.TransferResult) {
 func (g *goCall) hold() error {
 	r := g.submitHold()
 	failure := toFailure(r.Err)
-	rejection, isResponse := r.Err.(*client.Error)
 	switch {
 	case errors.Is(r.Err, client.ErrHoldNotFound):
 		failure.Error = HoldNotFound
 	case errors.Is(r.Err, client.ErrHoldExceeded):
 		failure.Error = HoldExceeded
-	case isResponse && rejection.Proven.Guarantee != client.Unverified:
-		failure.Error = Rejected
 	}
 	g.result.Outcomes = []Outcome{{string(r.Outcome), r.Seq, r.AmountsUnproven, failure}}
 	return nil
 }
 
-// prepareHold declares the book if the ledger lacks it, and makes the given calls as another client.
-func (l *ledger) prepareHold(key string, ops ...Op) {
+// declareBook declares the book of the holds, unless the ledger has it.
+func (l *ledger) declareBook() {
 	l.readNewEntries()
 	if l.entries.live(holdPrefix+"+rules") == nil {
-		rules := client.AccountRules{Records: holdPrefix, Accounts: []client.AccountLine{{Prefix: walletPrefix, Unit: "EUR"}}}
+		rules := client.AccountRules{Records: holdPrefix, Accounts: []client.AccountLine{{Prefix: walletPrefix, Unit: "EUR"}},
+			TermsBy: []string{"tenant"}, ForceBy: []string{"tenant"}}
 		_, err := l.admin.SetAccountRules(l.t.Context(), rules)
 		l.must(err)
 	}
+}
 
+// prepareHold makes the given calls as another client.
+func (l *ledger) prepareHold(key string, ops ...Op) {
+	l.declareBook()
 	for _, op := range ops {
 		g := &goCall{Call: newHoldCall(op, key), c: l.admin, ctx: l.t.Context()}
 		if err := g.submitHold().Err; !errors.Is(err, client.ErrHoldNotFound) {
@@ -91,6 +93,8 @@ func (d *drawer) drawHold(c *Call) {
 		adds[0].Max = new(int64(0))
 	case choice == 1 && c.Op == Capture:
 		adds[0].Amount = pick(d.Rand, []int64{heldAmount, heldAmount + 1})
+	case choice <= 2 && c.Op == Reserve:
+		d.ledger.prepareTerms(payerOf(key))
 	}
 
 	others := [][]Op{nil, nil, nil, nil, nil, nil, {Reserve}, {Capture}, {Void}}
@@ -130,14 +134,22 @@ func (tr *trial) judgeHold() error {
 	}
 
 	o, given, whole := tr.result.Outcomes[0], tr.call.Transfers[0], tr.call.holdTransfer()
+	isProblem := o.Error != "" && o.Error != Violation
+	if unprovenProblem.excuses(isProblem && !tr.behavior.isHonest()) {
+		return nil
+	}
+
 	switch o.Error {
 	case HoldNotFound:
 		return tr.findState(func(s entryList) bool { return tr.call.Op == Capture && s.live(given.Key) == nil })
 	case HoldExceeded:
 		isExcess := tr.call.Op == Capture && whole.Adds[1].Amount < 0
 		return tr.findState(func(s entryList) bool { return isExcess && s.live(given.Key) != nil && s.live(whole.Key) == nil })
-	case Rejected:
-		return tr.findState(func(s entryList) bool { return tr.call.Op == Capture && !s.allows(given.Adds) })
+	case Rejected, Failed:
+		err := tr.findState(func(s entryList) bool { return tr.call.Op == Capture && !s.allows(given.Adds) })
+		if err == nil || o.Error == Rejected {
+			return err
+		}
 	}
 
 	stored := tr.ledger.entries.recordAt(o.Seq)
@@ -145,6 +157,11 @@ func (tr *trial) judgeHold() error {
 	// The decline of a reservation is that of any transfer, unless a void has stored it.
 	if !isDecline || (tr.call.Op == Reserve && len(stored.Adds) > 0) {
 		return tr.judgeOutcome(whole, o)
+	}
+
+	isAltered := tr.call.Op != Void || stored.Data != nil
+	if tr.Relay.hasSalt(stored.Salt) && isAltered {
+		return fmt.Errorf("entry %d has the salt of the call, but not its request", o.Seq)
 	}
 
 	want := "declined"

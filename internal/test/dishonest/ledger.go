@@ -14,6 +14,7 @@ import (
 	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/internal/admin/backup"
 	"github.com/scribe-ledger/scribe/internal/payments/integer"
+	"github.com/scribe-ledger/scribe/internal/payments/transfer"
 	"github.com/scribe-ledger/scribe/internal/server/httpserver"
 	"github.com/scribe-ledger/scribe/internal/storage/readonly"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
@@ -192,7 +193,7 @@ var changes = slices.Concat(
 	slices.Repeat([]func(*ledger){(*ledger).pay}, 6),
 	slices.Repeat([]func(*ledger){(*ledger).putEncrypted, (*ledger).putBatch, (*ledger).deleteDocument, (*ledger).putForeign}, 2),
 	[]func(*ledger){(*ledger).addWithoutTransfer, (*ledger).appendLostTransfers, (*ledger).replaceRecord,
-		(*ledger).confirmCheckpoint, (*ledger).seal},
+		(*ledger).appendBrokenTransfer, (*ledger).confirmCheckpoint, (*ledger).seal},
 )
 
 // change makes some changes. Each has its own time.
@@ -270,6 +271,20 @@ func (l *ledger) appendLostTransfers() {
 			client.BatchOp{Op: client.OpAdd, Key: payee, Amount: big.NewInt(amount)})
 	}
 	l.write(ops...)
+}
+
+// appendBrokenTransfer appends a record whose adds break its minimum or its amounts, as any writer can outside a book.
+func (l *ledger) appendBrokenTransfer() {
+	payer, payee := accountKeys[1], accountKeys[0]
+	record := transfer.Record{Outcome: transfer.Applied, Salt: strings.Repeat("0", 32),
+		Adds: []transfer.Add{{Key: payer, Amount: "-7"}, {Key: payee, Amount: "7"}}}
+	paid := pick(l.rand, []int64{7, 70})
+	if paid == 7 {
+		record.Adds[0].Min = "1000000"
+	}
+	l.write(client.BatchOp{Op: client.OpPut, Key: l.newRecordKey(), Value: record.Encode(), ContentType: integer.TransferContentType},
+		client.BatchOp{Op: client.OpAdd, Key: payer, Amount: big.NewInt(-paid)},
+		client.BatchOp{Op: client.OpAdd, Key: payee, Amount: big.NewInt(paid)})
 }
 
 // replaceRecord deletes or overwrites the record of a transfer.

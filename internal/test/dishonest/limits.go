@@ -15,8 +15,10 @@ var (
 		"a proven rejection shows only that the balance was once insufficient"}
 	unprovenAmounts = limit{"docs/guides/transfers.md",
 		"If it cannot tell, the result has `amounts_unproven`"}
-	withheldDecline = limit{"docs/reference/format/transfer.md",
-		"A rejected transfer becomes unknown if an earlier transfer of the list is unknown and has an add to the rejected account"}
+	unprovenProblem = limit{"docs/reference/format/transfer.md",
+		"A problem is not proven at all, and decides nothing"}
+	otherCallsDecline = limit{"docs/reference/format/transfer.md",
+		"The reason of another call's decline was true"}
 	claimedBatch = limit{"docs/reference/format/answer.md",
 		"A proxy or a dishonest server can therefore hide a line's other entries by shortening its batch"}
 	readableAfterErasure = limit{"docs/guides/proofs.md",
@@ -47,8 +49,8 @@ var (
 		"A repeated call is a new call, which is always sent, so after that time look at the ledger instead"}
 )
 
-var limits = []limit{olderState, unprovenReceipt, repeatedReceipt, rejectedAndApplied, unprovenAmounts, withheldDecline,
-	claimedBatch, readableAfterErasure, claimedSubjectRecords, onlyIncluded, chosenEnd, forgedCursor,
+var limits = []limit{olderState, unprovenReceipt, repeatedReceipt, rejectedAndApplied, unprovenAmounts, unprovenProblem,
+	otherCallsDecline, claimedBatch, readableAfterErasure, claimedSubjectRecords, onlyIncluded, chosenEnd, forgedCursor,
 	rejectedByProxy, hiddenRetry, frozenBeforeSending, heldRequest, keptCode, repeatedTooLate}
 
 // excuses returns its argument. It marks the condition under which the limit applies.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strconv"
 )
 
 // judgeWrite checks a receipt at its own seq, or a rejection against the states that the call has seen.
@@ -79,22 +80,9 @@ func (tr *trial) judgeTransfers() error {
 		return errors.New("the number of outcomes differs from that of the transfers")
 	}
 
-	uncertain := make(map[string]bool) // the accounts of the unknown transfers so far
 	for i, transfer := range tr.call.Transfers {
-		outcome := tr.result.Outcomes[i]
-		isUnknown := outcome.Outcome == "unknown"
-
-		// The earlier transfer has been judged, so there is a reason why it is unknown.
-		followsUnknown := slices.ContainsFunc(transfer.Adds, func(add Write) bool { return uncertain[add.Key] })
-		isWithheld := isUnknown && outcome.Error == Failed && tr.ledger.entries.live(transfer.Key) == nil
-		if !withheldDecline.excuses(followsUnknown && isWithheld) {
-			if err := tr.judgeOutcome(transfer, outcome); err != nil {
-				return fmt.Errorf("%s: %w", transfer.Key, err)
-			}
-		}
-
-		for _, add := range transfer.Adds {
-			uncertain[add.Key] = uncertain[add.Key] || isUnknown
+		if err := tr.judgeOutcome(transfer, tr.result.Outcomes[i]); err != nil {
+			return fmt.Errorf("%s: %w", transfer.Key, err)
 		}
 	}
 	return nil
@@ -116,25 +104,70 @@ func (tr *trial) judgeOutcome(transfer Transfer, o Outcome) error {
 	}
 	stored := entries.recordAt(o.Seq)
 	want := "conflict"
-	if stored != nil && reflect.DeepEqual(stored.toWrites(), transfer.Adds) {
+	if stored != nil && tr.hasSameContent(stored, transfer) {
 		want = stored.Outcome
 	}
 	got := o.Outcome
 	if got == "applied_before" {
 		got = "applied"
 	}
-	isNew := o.Seq >= tr.sizeAtStart
+	isOwn := stored != nil && tr.Relay.hasSalt(stored.Salt)
+	before := entries[:o.Seq]
 	switch {
 	case got != want:
 		return fmt.Errorf("the outcome of entry %d is %s", o.Seq, want)
-	case o.Outcome == "applied" && !isNew:
-		return fmt.Errorf("an earlier call has written entry %d", o.Seq)
-	case got == "applied" && !entries.isPaid(o.Seq) && !unprovenAmounts.excuses(o.AmountsUnproven):
-		return fmt.Errorf("the entries after %d do not keep the amounts and bounds of the record", o.Seq)
-	case got == "declined" && isNew:
-		return tr.judgeRejection(transfer.Adds)
+	case o.Outcome == "applied" && !isOwn:
+		return fmt.Errorf("another call has written entry %d", o.Seq)
+	case isOwn && (got == "conflict" || !stored.isExactly(transfer)):
+		return fmt.Errorf("entry %d has the salt of the call, but not its request", o.Seq)
+	case got == "applied" && !(entries.isPaid(o.Seq) && before.keepsBounds(transfer.Adds)) && !unprovenAmounts.excuses(o.AmountsUnproven):
+		return fmt.Errorf("the entries after %d do not keep the amounts and bounds of the record and the call", o.Seq)
+	case got == "declined" && !before.declines(transfer.Adds) && !otherCallsDecline.excuses(!isOwn):
+		return fmt.Errorf("the state before entry %d allows the transfer", o.Seq)
 	}
 	return nil
+}
+
+// hasSameContent reports whether a record has the content of a transfer of the call, which has no data.
+func (tr *trial) hasSameContent(r *record, transfer Transfer) bool {
+	var action, timeout string
+	if tr.call.Op != Pay {
+		action = string(tr.call.Op)
+	}
+	if tr.call.Op == Reserve {
+		timeout = fmt.Sprint(holdTimeout.Seconds())
+	}
+
+	isSameMoney := slices.EqualFunc(r.toWrites(), transfer.Adds, func(a, b Write) bool { return a.Key == b.Key && a.Amount == b.Amount })
+	isSameData := tr.call.Op == Void || (r.Data == nil && !r.HasSubject)
+	return isSameMoney && isSameData && r.Hold.Action == action && r.Hold.Timeout == timeout
+}
+
+// isExactly reports whether a record with the content of a transfer has nothing that the transfer lacks.
+func (r *record) isExactly(transfer Transfer) bool {
+	for _, add := range r.Adds {
+		if add.Force {
+			return false
+		}
+	}
+	return r.Data == nil && reflect.DeepEqual(r.toWrites(), transfer.Adds)
+}
+
+// keepsBounds reports whether the adds stay within their bounds in s.
+func (s entryList) keepsBounds(adds []Write) bool {
+	bounded := slices.Clone(adds)
+	for i := range bounded {
+		bounded[i].IfExists = false
+	}
+	return s.allows(bounded)
+}
+
+// declines reports whether s declines a transfer that starts with its debit.
+func (s entryList) declines(adds []Write) bool {
+	payer := s.terms(adds[0].Key)
+	minimum, err := strconv.ParseInt(payer.Min, 10, 64)
+	isOverdrawn := err == nil && s.balance(adds[0].Key)+adds[0].Amount < minimum
+	return !s.allows(adds) || payer.State != "open" || isOverdrawn
 }
 
 // isBroken reports whether the entry seq is an applied record that the following entries contradict.

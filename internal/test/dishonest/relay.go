@@ -95,6 +95,7 @@ type Relay struct {
 	plan     plan
 	served   []exchange // during the current call
 	watches  int
+	salts    []string // of the transfers that the client has sent during the current call
 	log      []string
 	recorded map[string][]exchange // all earlier responses, by route
 }
@@ -112,7 +113,7 @@ func (r *Relay) lock() (unlock func()) {
 // follow runs call under a plan. It returns the responses that were served, and a line for each.
 func (r *Relay) follow(p plan, call func()) (served []exchange, log []string) {
 	unlock := r.lock()
-	r.plan, r.served, r.watches, r.log = p, nil, 0, nil
+	r.plan, r.served, r.watches, r.salts, r.log = p, nil, 0, nil, nil
 	unlock()
 	call()
 	defer r.lock()()
@@ -134,6 +135,9 @@ func (r *Relay) RoundTrip(sent *http.Request) (*http.Response, error) {
 	defer r.lock()()
 	if r.plan.between != nil && len(r.served) > 0 && r.rand.IntN(3) == 0 {
 		r.plan.between()
+	}
+	for _, t := range in.requestedTransfers() {
+		r.salts = append(r.salts, t.Salt)
 	}
 	x, action, err := r.respond(in)
 	if err != nil {
@@ -192,7 +196,7 @@ func (r *Relay) respond(in *request) (_ exchange, action string, _ error) {
 		p.behavior == startingOlder && len(r.served) < p.first:
 		server, action = r.ledger.older, "sent to the older server"
 	case p.behavior == altering && (isAffected || p.affectsAll):
-		action = "altered: " + p.alteration.apply(r.rand, in)
+		return r.alter(in)
 	case p.behavior == sendingTwice:
 		// The copy has its own idempotency key, or the ledger would only repeat its receipt.
 		copied := in.clone()
@@ -203,6 +207,27 @@ func (r *Relay) respond(in *request) (_ exchange, action string, _ error) {
 	}
 	x, err := r.forward(server, in)
 	return x, action, err
+}
+
+// alter is respond for a request to which the plan's alteration applies.
+func (r *Relay) alter(sent *request) (_ exchange, action string, _ error) {
+	a, altered := &r.plan.alteration, sent.clone()
+	action = "altered: " + a.apply(r.rand, altered)
+	x, err := r.forward(r.ledger.node, altered)
+	if err != nil || a.edit == nil {
+		return x, action, err
+	}
+
+	x.header = x.header.Clone() // The recorded response shares it.
+	x.header.Del("Content-Length")
+	a.edit(r.rand, sent, &x)
+	return x, action + ", " + a.name, nil
+}
+
+// hasSalt reports whether the client has sent a transfer with a salt during its last call.
+func (r *Relay) hasSalt(salt string) bool {
+	defer r.lock()()
+	return slices.Contains(r.salts, salt)
 }
 
 // replay returns an earlier response, if the plan has one for the request.

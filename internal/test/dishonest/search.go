@@ -84,7 +84,7 @@ func Required() (names []string) {
 	for _, b := range slices.Concat(readBehaviors, writeBehaviors) {
 		names = append(names, string(b))
 	}
-	for _, a := range slices.Concat(readAlterations, writeAlterations) {
+	for _, a := range slices.Concat(readAlterations, writeAlterations, paymentAlterations) {
 		names = append(names, a.name)
 	}
 	names = append(names, continuedCursor, continuedAfterRestore, continuedInvalidCursor)
@@ -143,11 +143,15 @@ var (
 		replayingFirst, replayingFirst, replayingFirst, replayingSome, altering, altering, altering}
 	writeBehaviors = []behavior{forwarding, balancing, replayingFirst, replayingSome, altering, altering,
 		sendingTwice, sendingTwice, sendingTwice}
+	paymentBehaviors = slices.Concat(writeBehaviors, slices.Repeat([]behavior{altering}, 6))
 )
 
 func (s *search) drawPlan(c *Call) plan {
 	behaviors, alterations := readBehaviors, readAlterations
-	if len(c.Writes)+len(c.Transfers) > 0 || c.Op == Erase {
+	switch {
+	case len(c.Transfers) > 0 || c.Op == ChangeTerms:
+		behaviors, alterations = paymentBehaviors, slices.Concat(writeAlterations, paymentAlterations, paymentAlterations)
+	case len(c.Writes) > 0 || c.Op == Erase:
 		behaviors, alterations = writeBehaviors, writeAlterations
 	}
 	p := plan{
