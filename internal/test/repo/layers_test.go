@@ -111,7 +111,7 @@ var layers = []map[string]string{
 		"internal/security/verify":  "access erasure evidence index merkle sign stateproof system tlog",
 	},
 	{
-		"client":                      "access backoff certs checklist cosig dial erasure evidence httppool humanize index integer jsonfilter listwire merkle percent plaintext position release reload route sign stateproof system threshold tlog transfer trust userfile verify",
+		"client":                      "access backoff certs checklist cosig dial erasure evidence httppool humanize index integer jsonfilter listwire merkle percent plaintext position release reload route sign stateproof system terms threshold tlog transfer trust userfile verify",
 		"internal/storage/thintail":   "merkle segfile sstable vfs wire",
 		"internal/storage/keyfilter":  "merkle stateproof tlog",
 		"internal/cluster/clock":      "merkle sign wire",
