@@ -101,6 +101,7 @@ func (r *request) retention() time.Duration {
 // fatesOf returns the fates of the writes that a request carries.
 func (p *failurePlan) fatesOf(in *request) (carried []*fate) {
 	for key, f := range p.fates {
+		key = strings.TrimSuffix(key, "+close") // The request of a closing has the key of its reservation.
 		hasKey := strings.Contains(in.url.Path, key) || bytes.Contains(in.body, []byte(key))
 		if hasKey && in.isWrite() {
 			carried = append(carried, f)
