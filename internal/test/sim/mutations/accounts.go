@@ -8,8 +8,34 @@ func accountMutations() []Mutation {
 	const (
 		plan, record           = "internal/cluster/writeplan/books.go", "internal/payments/accounts/record.go"
 		rules, regional, nodes = "./internal/payments/accounts", "./internal/test/sim/regional", "./internal/cluster/node"
+
+		// Only the audit judges the node in the tests of this package, so it must name the entry.
+		audited     = "./internal/payments/journal"
+		add, checks = "ledger/command/add.go", "internal/payments/accounts/write.go"
 	)
 	return []Mutation{
+		mutation("bounds-of-the-rules-ignored", "applying an add ignores the bounds of its book",
+			Edit{File: add, Old: "add.Limits = op.InBook.Limits", New: "add.IsForced, add.IsExempt = op.InBook.IsForced, op.InBook.IsExempt"}, audited, regional),
+		mutation("frozen-account-pays", "applying an add ignores its account's state",
+			Edit{File: add, Old: "add.Decide(b.Value, b.Terms)", New: "add.Decide(b.Value, terms.Terms{Bounds: b.Terms.Bounds})"}, audited, regional),
+		mutation("own-bounds-ignored", "applying an add ignores its account's own bounds",
+			Edit{File: add, Old: "add.Decide(b.Value, b.Terms)", New: "add.Decide(b.Value, terms.Terms{State: b.Terms.State})"}, audited, regional),
+		mutation("payment-erases-terms", "the add of a transfer does not copy its account's terms",
+			Edit{File: add, In: "func (op *Op) Resolve(", Old: "if !b.Terms.IsZero() {", New: "if op.InBook != nil && op.InBook.Change != nil {"}, audited, regional),
+		mutation("decline-states-another-balance", "a decline has a balance that its account did not have",
+			Edit{File: "ledger/write_transfers.go", Old: "failed.Balance.Value, refusal", New: "op.Add.Amount, refusal"}, audited, regional),
+		mutation("batch-stores-a-decline", "any writer can store a record in a book that the node decides",
+			Edit{File: checks, Old: "!c.IsDecided && !c.IsReconciled", New: "false"}, audited),
+		mutation("held-money-is-overlooked", "an account is closed or deleted while it has held money",
+			Edit{File: checks, Old: "found[1].Amount, nil", New: "held, nil"}, audited),
+		mutation("account-with-terms-is-deleted", "a delete removes an account's freeze",
+			Edit{File: checks, Old: "case !account.Terms.IsZero():", New: "case !account.Terms.IsZero() && false:"}, audited),
+		mutation("anyone-changes-terms", "the node does not check terms_by",
+			Edit{File: checks, Old: "b.CheckTermsChange(op.Key, c.Writer)", New: "b.CheckTermsChange(op.Key, Writer{IsAdmin: true})"}, audited),
+		mutation("anyone-forces-a-debit", "the node does not check force_by",
+			Edit{File: checks, Old: "b.CheckForce(r, c.Writer)", New: "nil"}, audited),
+		mutation("decline-overtakes-a-repetition", "a list continues after a transfer without an outcome",
+			Edit{File: "ledger/write_transfers.go", Old: "res.Err != nil && !isRedelivery", New: "isRedelivery && false"}, "./httpapi"),
 		mutation("rules-not-enforced", "the node checks no write against the rules, so only the audit finds a breach",
 			Edit{File: plan, In: "func (p *Plan) checkRules(", Old: "!p.concernsBooks(cmd)", New: "true"}, regional),
 		mutation("rules-of-a-lagging-member", "a write that was checked against older rules is applied",
@@ -17,7 +43,7 @@ func accountMutations() []Mutation {
 		mutation("rules-lost-by-a-seal", "the manifest does not store the books",
 			Edit{File: "ledger/segment_flusher.go", Old: "s.books.Encode()", New: `""`}, nodes),
 		mutation("deleted-record-pays-again", "the key of a record must only be absent",
-			Edit{File: plan, In: "func addDemand(", Old: "if kind == accounts.NeverWritten {", New: "if false {"}, "./httpapi"),
+			Edit{File: plan, In: "func addCondition(", Old: "if kind == accounts.NeverWritten {", New: "if false {"}, "./httpapi"),
 		mutation("debit-without-minimum", "a debit need not state a minimum",
 			Edit{File: record, Old: "case direction < 0 &&", New: "case direction < -1 &&"}, rules, regional),
 		mutation("units-offset-each-other", "the adds of a transfer must only sum to 0 together",

@@ -1,6 +1,7 @@
 package regional
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,18 +12,21 @@ import (
 	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/payments/journal"
+	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/tlog"
 )
 
-// A bookOracle replays the book of TestBooks. It shares no code with the node, the client or the audit, and
-// judges the balances themselves instead of the bounds that a request states.
+// A bookOracle replays the book of TestBooks. It shares no code with the node, the client or the audit. It
+// judges the balances themselves, and in a book that the node decides, it decides each transfer again.
 type bookOracle struct {
-	counts   counts
-	hasRules bool
-	minimum  int64 // of the customers' wallets
+	counts    counts
+	hasRules  bool
+	isDecided bool  // by the node
+	minimum   int64 // of the customers' wallets
 
 	balances map[string]int64
+	terms    map[string]map[string]string // the parameters of each balance's content type
 	records  map[string]bool
 	holds    map[string]oracleAdd // the debit of each open hold
 	expected []oracleAdd          // the adds that the last record still lacks
@@ -34,10 +38,21 @@ type oracleAdd struct {
 }
 
 type oracleRecord struct {
-	Outcome string
-	Hold    struct{ Action string }
-	Adds    []oracleAdd
+	Outcome    string
+	Hold       struct{ Action string }
+	Adds       []recordedAdd
+	Reason     oracleReason
+	Restored   bool
+	HasSubject bool `json:"has_subject"`
 }
+
+type recordedAdd struct {
+	oracleAdd
+	Min   string
+	Force bool
+}
+
+type oracleReason struct{ Code, Key, Balance, Bound, Source string }
 
 // replayBook replays a machine's ledger. It fails the test if the oracle or the audit finds a broken rule,
 // and reports the verdicts of both.
@@ -48,7 +63,8 @@ func (w *world) replayBook(p *process, found counts) *bookOracle {
 		byAudit = fmt.Errorf("the audit of %v names entry %d: %w", p, breaches[0].Seq, breaches[0].Violation)
 	}
 
-	b := &bookOracle{counts: found, balances: map[string]int64{}, records: map[string]bool{}, holds: map[string]oracleAdd{}}
+	b := &bookOracle{counts: found, balances: map[string]int64{}, records: map[string]bool{}, holds: map[string]oracleAdd{},
+		terms: map[string]map[string]string{}}
 	for _, e := range entries {
 		if err := b.replay(e); err != nil {
 			w.must(errors.Join(fmt.Errorf("the oracle names entry %d of %v, %s = %s: %w", e.Seq, p, e.Key, e.Value, err), byAudit))
@@ -66,7 +82,8 @@ func (w *world) readJournal(p *process) (entries []*journal.Entry) {
 	for it.Next() {
 		if e := it.Entry(); e.Op != tlog.OpSegment {
 			entries = append(entries, &journal.Entry{Source: journal.Source{Seq: e.Seq, Writer: e.Principal}, Key: string(e.Key),
-				IsDelete: e.Op == tlog.OpDelete, ContentType: e.ContentType, Value: slices.Clone(e.Value)})
+				IsDelete: e.Op == tlog.OpDelete, ContentType: e.ContentType, Value: slices.Clone(e.Value),
+				IsEncrypted: erasure.IsEnvelope(e.ContentType)})
 		}
 	}
 	w.must(it.Err())
@@ -75,8 +92,10 @@ func (w *world) readJournal(p *process) (entries []*journal.Entry) {
 
 func (b *bookOracle) replay(e *journal.Entry) error {
 	switch key := e.Key; {
+	case e.IsEncrypted:
+		// It is the data of a transfer, or no part of the book.
 	case len(b.expected) > 0 || strings.HasPrefix(key, walletsPrefix):
-		return b.replayBalance(key, e.Value)
+		return b.replayBalance(e)
 	case key == recordsPrefix+"+rules":
 		return b.replayRules(e)
 	case strings.HasPrefix(key, recordsPrefix):
@@ -88,6 +107,7 @@ func (b *bookOracle) replay(e *journal.Entry) error {
 func (b *bookOracle) replayRules(e *journal.Entry) error {
 	b.counts.add(changedRules)
 	b.hasRules = !e.IsDelete
+	b.isDecided = strings.Contains(string(e.Value), `"decided_by":"node"`)
 	if !b.hasRules {
 		return b.checkNothingHeld()
 	}
@@ -99,20 +119,28 @@ func (b *bookOracle) replayRules(e *journal.Entry) error {
 	return b.checkHeld()
 }
 
-func (b *bookOracle) replayBalance(key string, value []byte) error {
-	balance, err := strconv.ParseInt(string(value), 10, 64)
+func (b *bookOracle) replayBalance(e *journal.Entry) error {
+	key := e.Key
+	balance, err := strconv.ParseInt(string(e.Value), 10, 64)
 	if err != nil {
 		return err
 	}
-	change := balance - b.balances[key]
-	b.balances[key] = balance
-	if !b.hasRules {
+
+	change, keepsTerms := balance-b.balances[key], maps.Equal(b.terms[key], termsIn(e.ContentType))
+	b.balances[key], b.terms[key] = balance, termsIn(e.ContentType)
+	switch {
+	case !b.hasRules:
 		return nil
+	case len(b.expected) == 0 && change == 0 && b.isDecided:
+		return b.replayTerms(key)
+	case len(b.expected) == 0 && change == 0 && keepsTerms:
+		return nil
+	case len(b.expected) == 0:
+		return errors.New("a balance changes without a transfer")
+	case !keepsTerms:
+		return errors.New("a transfer changes the terms")
 	}
 
-	if len(b.expected) == 0 {
-		return errors.New("a balance changes without a transfer")
-	}
 	want := b.expected[0]
 	b.expected = b.expected[1:]
 	if want != (oracleAdd{key, change}) {
@@ -120,8 +148,108 @@ func (b *bookOracle) replayBalance(key string, value []byte) error {
 	}
 
 	isCustomerDebit := change < 0 && !strings.HasPrefix(key, bankWallet) && !strings.HasSuffix(key, "+held")
-	if isCustomerDebit && balance < b.minimum {
+	if isCustomerDebit && !b.isDecided && balance < b.minimum {
 		return fmt.Errorf("a debit leaves less than the minimum of %d", b.minimum)
+	}
+	return nil
+}
+
+func termsIn(contentType string) map[string]string {
+	found := map[string]string{}
+	for parameter := range strings.SplitSeq(contentType, ";") {
+		name, value, _ := strings.Cut(parameter, "=")
+		if name == "min" || name == "max" || name == "state" {
+			found[name] = value
+		}
+	}
+	return found
+}
+
+func (b *bookOracle) replayTerms(key string) error {
+	b.counts.add(changedTerms)
+	if b.terms[key]["state"] != "closed" {
+		return nil
+	}
+
+	b.counts.add(closedAccount)
+	if b.balances[key] != 0 || b.balances[key+"+held"] != 0 {
+		return errors.New("an account with money is closed")
+	}
+	return nil
+}
+
+// decide returns the reason for which r must be declined at its seq, or none.
+func (b *bookOracle) decide(r *oracleRecord) oracleReason {
+	balances := maps.Clone(b.balances)
+	for i, add := range r.Adds {
+		before := balances[add.Key]
+		balances[add.Key] += add.Amount
+
+		movesHeldMoney := strings.HasSuffix(add.Key, "+held") || (i == 1 && r.Hold.Action != "")
+		if movesHeldMoney {
+			continue
+		}
+		if reason := b.decideAdd(add, balances[add.Key]); reason.Code != "" {
+			reason.Key, reason.Balance = add.Key, fmt.Sprint(before)
+			return reason
+		}
+	}
+	return oracleReason{}
+}
+
+func (b *bookOracle) decideAdd(add recordedAdd, after int64) oracleReason {
+	own := b.terms[add.Key]
+	minimum, source := own["min"], "terms"
+	if minimum == "" && !strings.HasPrefix(add.Key, bankWallet) {
+		minimum, source = fmt.Sprint(b.minimum), "rules"
+	}
+
+	// compare returns 0 without a bound.
+	compare := func(bound string) int {
+		number, err := strconv.ParseInt(bound, 10, 64)
+		if err != nil {
+			return 0
+		}
+		return cmp.Compare(after, number)
+	}
+
+	isOrdinaryDebit := add.Amount < 0 && !add.Force
+	switch {
+	case own["state"] == "closed" && add.Amount != 0:
+		return oracleReason{Code: "account_closed"}
+	case own["state"] == "frozen" && isOrdinaryDebit:
+		return oracleReason{Code: "account_frozen"}
+	case compare(add.Min) < 0:
+		return oracleReason{Code: "bound_violated", Bound: add.Min, Source: "request"}
+	case isOrdinaryDebit && compare(minimum) < 0:
+		return oracleReason{Code: "bound_violated", Bound: minimum, Source: source}
+	case add.Amount > 0 && compare(own["max"]) > 0:
+		return oracleReason{Code: "bound_violated", Bound: own["max"], Source: "terms"}
+	}
+	return oracleReason{}
+}
+
+// checkDecision returns an error unless r has the outcome that its place in the ledger gives it.
+func (b *bookOracle) checkDecision(r *oracleRecord) error {
+	switch {
+	case !b.isDecided || r.Reason.Code == "voided":
+		return nil
+	case r.Restored:
+		b.counts.add(restoredDecline)
+		return nil
+	}
+
+	if want := b.decide(r); r.Reason != want {
+		return fmt.Errorf("the record's reason should be %+v", want)
+	}
+
+	for e, holds := range map[event]bool{
+		declinedFrozen: r.Reason.Code == "account_frozen", declinedByTerms: r.Reason.Source == "terms", declinedByRules: r.Reason.Source == "rules",
+		forcedDebit: r.Outcome == "applied" && r.Adds[0].Force, paidPrivately: r.HasSubject,
+	} {
+		if holds {
+			b.counts.add(e)
+		}
 	}
 	return nil
 }
@@ -135,6 +263,9 @@ func (b *bookOracle) replayRecord(key string, value []byte) error {
 		return errors.New("a record is replaced")
 	}
 	b.records[key] = true
+	if err := b.checkDecision(&r); err != nil {
+		return err
+	}
 
 	if r.Outcome != "applied" {
 		outcome := declined
@@ -154,11 +285,11 @@ func (b *bookOracle) replayRecord(key string, value []byte) error {
 	sums := map[string]int64{}
 	for _, add := range r.Adds {
 		sums[path.Base(strings.TrimSuffix(add.Key, "+held"))] += add.Amount
+		b.expected = append(b.expected, add.oracleAdd)
 	}
 	if sums["eur"] != 0 || sums["usd"] != 0 {
 		return errors.New("a transfer does not sum to 0 in each unit")
 	}
-	b.expected = r.Adds
 	return b.replayHold(key, &r)
 }
 
@@ -168,7 +299,7 @@ func (b *bookOracle) replayHold(key string, r *oracleRecord) error {
 		b.counts.add(paid)
 		return nil
 	case "reserve":
-		b.holds[key] = r.Adds[0]
+		b.holds[key] = r.Adds[0].oracleAdd
 		return nil
 	case "capture":
 		b.counts.add(captured)
@@ -179,7 +310,7 @@ func (b *bookOracle) replayHold(key string, r *oracleRecord) error {
 	key = strings.TrimSuffix(key, "+close")
 	debit, isOpen := b.holds[key]
 	delete(b.holds, key)
-	releasesHold := r.Adds[0] == oracleAdd{debit.Key + "+held", debit.Amount}
+	releasesHold := r.Adds[0].oracleAdd == oracleAdd{debit.Key + "+held", debit.Amount}
 	returnsRest := r.Adds[1].Key == debit.Key && r.Adds[1].Amount >= 0
 	if !isOpen || !releasesHold || !returnsRest {
 		return fmt.Errorf("a closing does not match an open hold (%+v)", debit)

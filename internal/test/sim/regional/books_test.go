@@ -1,6 +1,7 @@
 package regional
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -39,6 +40,14 @@ const (
 	captured        event = "hold captured"
 	voided          event = "hold voided"
 	voidedEarly     event = "hold voided before its reservation"
+	changedTerms    event = "terms changed"
+	closedAccount   event = "account closed"
+	declinedFrozen  event = "decline checked: frozen"
+	declinedByTerms event = "decline checked: own bound"
+	declinedByRules event = "decline checked: book's bound"
+	restoredDecline event = "unreplicated decline appended"
+	forcedDebit     event = "debit forced"
+	paidPrivately   event = "transfer with a subject"
 	refusedByRules  event = "write refused by the rules"
 	openAtIncident  event = "hold open at the end of an incident"
 	restoredBook    event = "book restored from an archive"
@@ -46,9 +55,9 @@ const (
 	reconciledMoney event = "unreplicated transfer appended"
 )
 
-// TestBooks runs the incidents of TestOperator while clients pay, reserve, capture, void and break the
-// rules through every machine, and an admin changes the rules. An oracle then replays the final ledger
-// (bookoracle_test.go).
+// TestBooks runs the incidents of TestOperator while clients send lists of payments and steps of holds
+// through every machine, change terms and break the rules. An admin changes the rules, and in some seeds
+// erases the payments' subject. An oracle then replays the final ledger (bookoracle_test.go).
 func TestBooks(t *testing.T) {
 	from, n := *firstSeed, *seeds
 	if *onlySeed != 0 {
@@ -59,7 +68,8 @@ func TestBooks(t *testing.T) {
 
 	total := counts{}
 	required := []event{changedRules, paid, declined, captured, voided, voidedEarly, refusedByRules, openAtIncident,
-		restoredBook, failedOverBook, reconciledMoney, evicted}
+		restoredBook, failedOverBook, reconciledMoney, evicted, changedTerms, closedAccount, declinedFrozen,
+		declinedByTerms, declinedByRules, forcedDebit, paidPrivately, erased}
 	isMissing := func(e event) bool { return total[e] == 0 && n >= defaultSeeds && !t.Failed() }
 	for i := 0; i < n || i < 4*defaultSeeds && slices.ContainsFunc(required, isMissing); i++ {
 		t.Run(fmt.Sprint(from+i), func(t *testing.T) {
@@ -81,7 +91,7 @@ func runBooks(t *testing.T, seed int, total counts) {
 		}
 	})
 	cryptotest.SetGlobalRandom(t, uint64(seed)) // for the records' salts
-	o := newOperator(t, seed, false)
+	o := newOperator(t, seed, seed%3 == 0)
 	load := &bookLoad{operator: o}
 	load.fund()
 	load.declare()
@@ -92,7 +102,9 @@ func runBooks(t *testing.T, seed int, total counts) {
 	[]func(){o.makeMistakes, o.loseRegion, o.loseAllDisks, o.loseRegion, o.loseZone}[seed%5]()
 	o.settle()
 	load.countSurvivor()
-	load.stop()
+	load.isStopped.Store(true)
+	o.subjects.check()
+	load.awaitClients()
 
 	// Whatever the incident has lost or repeated, a void must release every hold that is left.
 	open := o.replayBook(o.mostAdvanced(), counts{}).openHolds()
@@ -118,12 +130,14 @@ type bookLoad struct {
 	refusals  atomic.Int64
 }
 
-// requestRules asks a machine to give the customers' wallets a minimum.
-func (l *bookLoad) requestRules(p *process, minimum int) {
+// requestRules asks a machine to give the customers' wallets a minimum. Without decidedBy, a new book
+// is of the older kind, and an existing one keeps its kind.
+func (l *bookLoad) requestRules(p *process, minimum int, decidedBy string) {
 	book, err := accounts.Parse(fmt.Appendf(nil, `{"records":%q,"accounts":[{"prefix":%[2]q,"suffix":"/eur","unit":"EUR"},
 		{"prefix":%[2]q,"suffix":"/usd","unit":"USD"},{"prefix":%[2]q,"min":%[3]d},{"prefix":%[4]q,"min":"none"}]}`,
 		recordsPrefix, walletsPrefix, minimum, bankWallet))
 	l.must(err)
+	book.DecidedBy = decidedBy
 	l.requestBookChange(p, book)
 }
 
@@ -149,9 +163,13 @@ func wallet(number int64, unit string) string {
 
 func (l *bookLoad) declare() {
 	for l.awaitLeader().Ledger().Books().Book(recordsPrefix) == nil {
-		l.requestRules(l.awaitLeader(), 0)
+		l.requestRules(l.awaitLeader(), 0, l.chooseKind())
 		l.runFor(250 * time.Millisecond)
 	}
+}
+
+func (l *bookLoad) chooseKind() string {
+	return pick(l.rand, []string{"", accounts.DecidedByNode, accounts.DecidedByNode, accounts.DecidedByNode})
 }
 
 func (l *bookLoad) start() {
@@ -165,11 +183,6 @@ func (l *bookLoad) start() {
 		})
 	}
 	l.changeRulesLater()
-}
-
-func (l *bookLoad) stop() {
-	l.isStopped.Store(true)
-	l.awaitClients()
 }
 
 func (l *bookLoad) awaitClients() {
@@ -206,7 +219,7 @@ func (l *bookLoad) changeRulesLater() {
 		case l.rand.IntN(5) == 0:
 			l.requestBookChange(p, nil)
 		default:
-			l.requestRules(p, 10*l.rand.IntN(2))
+			l.requestRules(p, 10*l.rand.IntN(2), l.chooseKind())
 		}
 		l.changeRulesLater()
 	})
@@ -217,47 +230,100 @@ func (l *bookLoad) act(c *client.Client, r *rand.Rand) {
 	ctx, cancel := context.WithTimeout(l.ctx, writeTimeout)
 	defer cancel()
 
-	// The id determines the request, so a repeated id is a redelivery.
-	if r.IntN(4) == 0 {
-		l.newestID.Add(1)
-	}
-	id := max(l.newestID.Load()-r.Int64N(recentIDs), 0)
-	payment, hold := fmt.Sprint(recordsPrefix, "order-", id), fmt.Sprint(recordsPrefix, "hold-", id)
-	credit := client.TransferAdd{Key: wallet(id+1, "eur"), Amount: big.NewInt(5 + id%7*5)}
-	debit := client.TransferAdd{Key: wallet(id, "eur"), Amount: new(big.Int).Neg(credit.Amount), Min: big.NewInt(10 * (id % 2))}
-	pay := func(key string) error {
-		_, err := c.SubmitTransfer(ctx, client.Transfer{Key: key, Adds: []client.TransferAdd{debit, credit}})
-		return err
-	}
-
 	var err error
-	switch r.IntN(15) {
-	case 0, 1:
-		credit.Amount = big.NewInt(60)
-		debit = client.TransferAdd{Key: bankWallet + "eur", Amount: big.NewInt(-60)}
-		err = pay(fmt.Sprint(recordsPrefix, "top-up-", id))
-	case 2:
-		err = pay(payment)
-	case 3, 4, 5, 6:
-		_, err = c.Reserve(ctx, client.Reservation{Key: hold, Debit: debit, Timeout: time.Minute})
-	case 7, 8, 9, 10:
-		credit.Amount.Sub(credit.Amount, big.NewInt(r.Int64N(3)-1)) // more than the hold, all of it, or less
-		_, err = c.Capture(ctx, client.Transfer{Key: hold, Adds: []client.TransferAdd{credit}})
-	case 11:
-		_, err = c.Void(ctx, hold)
-	case 12:
-		debit.Min = nil
-		err = pay(payment)
-	case 13:
-		credit.Key = wallet(id, "usd")
-		err = pay(payment)
+	switch account := wallet(r.Int64N(customers), "eur"); r.IntN(20) {
+	case 0:
+		_, err = c.Batch(ctx, []client.BatchOp{{Op: client.OpAdd, Key: account, Amount: big.NewInt(5)}}, "")
+	case 1, 2:
+		_, err = c.FreezeAccount(ctx, account)
+	case 3, 4, 5:
+		_, err = c.ReopenAccount(ctx, account)
+	case 6, 7:
+		bounds := client.AccountLimits{Min: pick(r, []string{"", "-20", "30", "rules"}), Max: pick(r, []string{"90", "rules"})}
+		_, err = c.LimitAccount(ctx, account, bounds)
+	case 8:
+		err = l.emptyAndClose(ctx, c, account)
 	default:
-		_, err = c.Batch(ctx, []client.BatchOp{{Op: client.OpAdd, Key: credit.Key, Amount: credit.Amount}}, "")
+		err = l.sendList(ctx, c, r)
 	}
 
 	if client.IsCode(err, client.CodeRuleViolated) {
 		l.refusals.Add(1)
 	}
+}
+
+// emptyAndClose closes an account, unless a hold is open or another call pays it meanwhile.
+func (l *bookLoad) emptyAndClose(ctx context.Context, c *client.Client, account string) error {
+	v, err := c.Get(ctx, account, client.GetOptions{})
+	if err != nil {
+		return err
+	}
+
+	balance, _ := new(big.Int).SetString(string(v.Data), 10) // Every wallet holds an integer.
+	adds := []client.TransferAdd{{Key: account, Amount: new(big.Int).Neg(balance), Force: balance.Sign() > 0}, {Key: bankWallet + "eur", Amount: balance}}
+	if _, err := c.SubmitTransfer(ctx, client.Transfer{Key: fmt.Sprint(recordsPrefix, "payout-", v.Seq), Adds: adds}); err != nil {
+		return err
+	}
+
+	_, err = c.CloseAccount(ctx, account)
+	return err
+}
+
+// sendList sends up to five transfers, and returns one of their errors.
+func (l *bookLoad) sendList(ctx context.Context, c *client.Client, r *rand.Rand) error {
+	list := client.TransferList{SkipRejected: r.IntN(2) == 0}
+	for range 1 + r.IntN(5) {
+		list.Transfers = append(list.Transfers, l.drawTransfer(r))
+	}
+
+	results, err := c.SubmitTransferList(ctx, list)
+	for _, result := range results {
+		err = cmp.Or(err, result.Err)
+	}
+	return err
+}
+
+func (l *bookLoad) drawTransfer(r *rand.Rand) client.Transfer {
+	// The id determines the request, so a repeated id is a redelivery.
+	if r.IntN(4) == 0 {
+		l.newestID.Add(1)
+	}
+	id := max(l.newestID.Load()-r.Int64N(recentIDs), 0)
+	credit := client.TransferAdd{Key: wallet(id+1, "eur"), Amount: big.NewInt(5 + id%7*5)}
+	debit := client.TransferAdd{Key: wallet(id, "eur"), Amount: new(big.Int).Neg(credit.Amount)}
+	if r.IntN(2) == 0 {
+		debit.Min = big.NewInt(10 * (id % 2))
+	}
+
+	t := client.Transfer{Key: fmt.Sprint(recordsPrefix, "order-", id)}
+	if l.subjects != nil && id%3 == 0 {
+		t.Subject, t.Data = erasedSubject, id
+	}
+	hold := func(step client.HoldStep, adds ...client.TransferAdd) client.Transfer {
+		t.Key, t.Hold, t.Adds = fmt.Sprint(recordsPrefix, "hold-", id), &step, adds
+		return t
+	}
+
+	switch r.IntN(16) {
+	case 0, 1:
+		t.Key, credit.Amount = fmt.Sprint(recordsPrefix, "top-up-", id), big.NewInt(60)
+		debit = client.TransferAdd{Key: bankWallet + "eur", Amount: big.NewInt(-60)}
+	case 2, 3, 4, 5:
+		return hold(client.HoldStep{Action: client.HoldReserve, Timeout: time.Minute}, debit)
+	case 6, 7, 8:
+		credit.Amount.Sub(credit.Amount, big.NewInt(r.Int64N(3)-1)) // more than the hold, all of it, or less
+		return hold(client.HoldStep{Action: client.HoldCapture}, credit)
+	case 9:
+		t.Subject = ""
+		return hold(client.HoldStep{Action: client.HoldVoid})
+	case 10:
+		credit.Key = wallet(id, "usd")
+	case 11:
+		debit.Force = true
+	}
+
+	t.Adds = []client.TransferAdd{debit, credit}
+	return t
 }
 
 func (l *bookLoad) voidAll(holds []string) {

@@ -16,6 +16,7 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/httpapi"
 	"github.com/scribe-ledger/scribe/internal/cluster/node"
+	"github.com/scribe-ledger/scribe/internal/cluster/transferplan"
 	"github.com/scribe-ledger/scribe/internal/server/wiring"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/nodeapi"
@@ -154,6 +155,7 @@ func (p *process) api() *httpapi.API {
 	if p.server.node != p.Node {
 		n, b := &backend{p.Node}, wiring.NewBackend(p.Node)
 		b.Keys, b.Replica, b.Member.Writes, b.Member.Cluster, b.Member.Rejoiner = n, n, n, n, p.rejoin
+		b.Member.Books = n
 		p.server.node, p.server.backend = p.Node, b
 	}
 	return p.server.api
@@ -173,6 +175,15 @@ func (b *backend) Barrier(ctx context.Context) error {
 func (b *backend) Write(ctx context.Context, cmd *ledger.Command) (ledger.Receipt, error) {
 	defer resume(ctx)
 	return b.Node.Write(ctx, cmd)
+}
+
+// DecideTransfers resumes after each of its waits, which all precede a new context.
+func (b *backend) DecideTransfers(newContext func() context.Context, plan *transferplan.Plan) error {
+	defer resume(newContext())
+	return b.Node.DecideTransfers(func() context.Context {
+		resume(newContext())
+		return newContext()
+	}, plan)
 }
 
 func (b *backend) AwaitLeader(ctx context.Context) {
