@@ -83,8 +83,8 @@ func TestNoRouteOrRoleBreaksTheRules(t *testing.T) {
 			c.want(409, batchOf(paymentOps("t/pay/top-up", move(bankEUR, annEUR, 100))...)).breaks("record_once", "t/pay/top-up")
 		},
 		"POST /v1/transfers": func(c *caller) {
-			c.want(409, post(payment("t/pay/mint", "t/elsewhere", annEUR, 5))).breaks("unit", "t/elsewhere")
-			c.want(409, post(payment("t/other", bankEUR, annEUR, 5))).breaks("transfers_only", bankEUR)
+			c.want(409, post(paymentOf("t/pay/mint", "t/elsewhere", annEUR, 5))).breaks("unit", "t/elsewhere")
+			c.want(409, post(paymentOf("t/other", bankEUR, annEUR, 5))).breaks("transfers_only", bankEUR)
 		},
 		"PATCH /v1/terms/*key": func(c *caller) {
 			c.want(409, "PATCH /v1/terms/"+annEUR+` {"min":"none"}`).breaks("decided_by", annEUR)

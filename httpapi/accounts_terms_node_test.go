@@ -8,15 +8,15 @@ import (
 func patch(key, body string) string { return "PATCH /v1/terms/" + key + " " + body }
 
 func forced(key, from, to string, amount int) string {
-	return strings.Replace(payment(key, from, to, amount), `"amount":-`, `"force":true,"amount":-`, 1)
+	return strings.Replace(paymentOf(key, from, to, amount), `"amount":-`, `"force":true,"amount":-`, 1)
 }
 
 func TestTermsOverrideTheBookAndEachChangesAlone(t *testing.T) {
 	admin := startDecidedBook(t)
 	admin.want(200, patch(annEUR, `{"min":-50,"max":"120"}`)).has(`"balance":"100","terms":{"min":"-50","max":"120","state":"open"}`)
-	admin.wantOutcomes("declined applied declined declined applied", "", payment("t/pay/1", annEUR, shopEUR, 151),
-		payment("t/pay/2", annEUR, shopEUR, 150), payment("t/pay/3", bankEUR, annEUR, 171), payment("t/pay/4", annEUR, shopEUR, 1),
-		payment("t/pay/5", bankEUR, annEUR, 170)).has(`"bound":"-50","source":"terms"`, `"bound":"120","source":"terms"`)
+	admin.wantOutcomes("declined applied declined declined applied", "", paymentOf("t/pay/1", annEUR, shopEUR, 151),
+		paymentOf("t/pay/2", annEUR, shopEUR, 150), paymentOf("t/pay/3", bankEUR, annEUR, 171), paymentOf("t/pay/4", annEUR, shopEUR, 1),
+		paymentOf("t/pay/5", bankEUR, annEUR, 170)).has(`"bound":"-50","source":"terms"`, `"bound":"120","source":"terms"`)
 
 	admin.want(200, patch(annEUR, `{"state":"frozen"}`))
 	admin.want(200, patch(annEUR, `{"min":"none","max":"rules"}`)).has(`"terms":{"min":"none","state":"frozen"}`)
@@ -35,12 +35,12 @@ func TestFrozenAccountDeclinesDebitsPermanently(t *testing.T) {
 	admin.want(404, patch("t/w/anm/eur", `{"state":"frozen"}`)).has("key_not_found")
 	admin.want(200, patch(annEUR, `{"state":"frozen"}`))
 
-	admin.wantOutcomes("declined declined applied applied applied", "", payment("t/pay/1", annEUR, shopEUR, 500),
-		reservationOf("t/pay/2", annEUR, 1), payment("t/pay/3", bankEUR, annEUR, 1), captureOf("t/pay/hold", shopEUR, 20),
+	admin.wantOutcomes("declined declined applied applied applied", "", paymentOf("t/pay/1", annEUR, shopEUR, 500),
+		reservationOf("t/pay/2", annEUR, 1), paymentOf("t/pay/3", bankEUR, annEUR, 1), captureOf("t/pay/hold", shopEUR, 20),
 		forced("t/pay/4", annEUR, bankEUR, 500)).has(`"code":"account_frozen"`).lacks("bound_violated")
 
 	admin.want(200, patch(annEUR, `{"state":"open","min":"none"}`))
-	admin.wantOutcomes("declined applied", "", payment("t/pay/1", annEUR, shopEUR, 500), payment("t/pay/5", annEUR, shopEUR, 500))
+	admin.wantOutcomes("declined applied", "", paymentOf("t/pay/1", annEUR, shopEUR, 500), paymentOf("t/pay/5", annEUR, shopEUR, 500))
 }
 
 func TestAccountWithMoneyIsNeitherClosedNorDeleted(t *testing.T) {
@@ -55,7 +55,7 @@ func TestAccountWithMoneyIsNeitherClosedNorDeleted(t *testing.T) {
 	admin.want(200, post(captureOf("t/pay/hold", shopEUR, 100)))
 	admin.want(200, closeAnn)
 	admin.want(409, deleteAnn).breaks("terms", annEUR).has("with terms")
-	admin.wantOutcomes("declined declined applied account_closed", "", payment("t/pay/1", bankEUR, annEUR, 1),
+	admin.wantOutcomes("declined declined applied account_closed", "", paymentOf("t/pay/1", bankEUR, annEUR, 1),
 		forced("t/pay/2", annEUR, bankEUR, 1), reservationOf("t/pay/3", shopEUR, 1), captureOf("t/pay/3", annEUR, 1))
 
 	admin.want(409, patch(annEUR, `{"state":"frozen"}`)).has("account_closed", "--reopen")
@@ -82,6 +82,9 @@ func TestAnyoneChangesTermsInAnUnprotectedLedger(t *testing.T) {
 	anyone.want(200, decidedRules)
 	anyone.want(200, patch(annEUR, `{"min":-5}`))
 	anyone.want(200, post(forced("t/pay/1", annEUR, shopEUR, 50))).has(`"outcome":"applied"`)
+
+	anyone.want(200, dropWalletRules)
+	anyone.want(200, post(forced("t/pay/1", annEUR, shopEUR, 50))).has(`"outcome":"applied_before"`)
 }
 
 func TestRetriedFreezeDoesNotUndoAnUnfreeze(t *testing.T) {
@@ -89,7 +92,7 @@ func TestRetriedFreezeDoesNotUndoAnUnfreeze(t *testing.T) {
 	admin.want(200, patch(annEUR, `{"state":"frozen"}`), "Idempotency-Key: alert-1")
 	admin.want(200, patch(annEUR, `{"state":"open"}`))
 	admin.want(200, patch(annEUR, `{"state":"frozen"}`), "Idempotency-Key: alert-1")
-	admin.want(200, post(payment("t/pay/1", annEUR, shopEUR, 1))).has(`"outcome":"applied"`)
+	admin.want(200, post(paymentOf("t/pay/1", annEUR, shopEUR, 1))).has(`"outcome":"applied"`)
 }
 
 func TestImportedTermsNeedABookThatKeepsThem(t *testing.T) {
@@ -99,5 +102,5 @@ func TestImportedTermsNeedABookThatKeepsThem(t *testing.T) {
 	admin.want(200, decidedRules).has(`"with_terms":1`)
 
 	app := admin.as("app", "writer", `,"append_only":true,"allow_adds":true`)
-	app.wantOutcomes("applied declined", "", payment("t/pay/1", bankEUR, annEUR, 1), payment("t/pay/2", annEUR, shopEUR, 1))
+	app.wantOutcomes("applied declined", "", paymentOf("t/pay/1", bankEUR, annEUR, 1), paymentOf("t/pay/2", annEUR, shopEUR, 1))
 }

@@ -12,8 +12,8 @@ import (
 // decidedRules declares the book of setWalletRules, so that the node decides it.
 var decidedRules = strings.Replace(setWalletRules, "/v1/accounts", "/v1/accounts?new_book=node", 1)
 
-// payment returns the JSON of a transfer without bounds. Each of fields starts with a comma.
-func payment(key, from, to string, amount int, fields ...string) string {
+// paymentOf returns the JSON of a transfer without bounds. Each of fields starts with a comma.
+func paymentOf(key, from, to string, amount int, fields ...string) string {
 	return fmt.Sprintf(`{"key":%q,"adds":[{"key":%q,"amount":%d},{"key":%q,"amount":%d}]%s}`, key, from, -amount, to, amount,
 		strings.Join(fields, ""))
 }
@@ -54,34 +54,34 @@ func (c *caller) wantOutcomes(want, fields string, transfers ...string) reply {
 func startDecidedBook(t *testing.T) *caller {
 	admin := startNode(t).as("root", "admin", "")
 	admin.want(200, decidedRules).has(`"decided_by":"node"`)
-	admin.want(200, post(payment("t/pay/top-up", bankEUR, annEUR, 100))).has(`"outcome":"applied"`, `"balances":["-100","100"]`)
+	admin.want(200, post(paymentOf("t/pay/top-up", bankEUR, annEUR, 100))).has(`"outcome":"applied"`, `"balances":["-100","100"]`)
 	return admin
 }
 
 func TestNodeAppliesTheBoundsOfItsBook(t *testing.T) {
 	app := startDecidedBook(t).as("app", "writer", `,"append_only":true,"allow_adds":true`)
 	withMin := func(key, minimum string) string {
-		return strings.Replace(payment(key, annEUR, shopEUR, 60), `"amount":-60`, `"amount":-60,"min":`+minimum, 1)
+		return strings.Replace(paymentOf(key, annEUR, shopEUR, 60), `"amount":-60`, `"amount":-60,"min":`+minimum, 1)
 	}
 
 	app.want(200, post(withMin("t/pay/1", "50"))).has(`"outcome":"declined"`, `"bound":"50","source":"request"`)
-	app.want(200, post(payment("t/pay/2", annEUR, shopEUR, 60))).has(`"outcome":"applied"`)
+	app.want(200, post(paymentOf("t/pay/2", annEUR, shopEUR, 60))).has(`"outcome":"applied"`)
 	app.want(200, post(withMin("t/pay/3", "-500"))).has(`"balance":"40","bound":"0","source":"rules"`)
 
 	// Bounds are no part of the content, and amounts and data are.
-	app.wantOutcomes("applied_before declined conflict conflict", "", withMin("t/pay/2", "7"), payment("t/pay/1", annEUR, shopEUR, 60),
-		payment("t/pay/2", annEUR, shopEUR, 61), payment("t/pay/2", annEUR, shopEUR, 60, `,"data":1`))
+	app.wantOutcomes("applied_before declined conflict conflict", "", withMin("t/pay/2", "7"), paymentOf("t/pay/1", annEUR, shopEUR, 60),
+		paymentOf("t/pay/2", annEUR, shopEUR, 61), paymentOf("t/pay/2", annEUR, shopEUR, 60, `,"data":1`))
 }
 
 func TestOlderBookDemandsItsBounds(t *testing.T) {
 	admin := startBook(t)
 	admin.want(200, decidedRules).lacks("decided_by") // The parameter converts no existing book.
-	admin.want(409, post(payment("t/pay/1", annEUR, shopEUR, 5))).breaks("minimum", annEUR)
-	admin.want(409, post(strings.Replace(payment("t/pay/1", bankEUR, shopEUR, 5), "-5", `-5,"force":true`, 1))).breaks("decided_by", bankEUR)
+	admin.want(409, post(paymentOf("t/pay/1", annEUR, shopEUR, 5))).breaks("minimum", annEUR)
+	admin.want(409, post(strings.Replace(paymentOf("t/pay/1", bankEUR, shopEUR, 5), "-5", `-5,"force":true`, 1))).breaks("decided_by", bankEUR)
 
 	admin.want(200, strings.Replace(setWalletRules, `{"records"`, `{"decided_by":"node","records"`, 1))
 	admin.want(200, setWalletRules).has(`"decided_by":"node"`) // A document without the field keeps it.
-	admin.want(200, post(payment("t/pay/1", annEUR, shopEUR, 5))).has(`"outcome":"applied"`)
+	admin.want(200, post(paymentOf("t/pay/1", annEUR, shopEUR, 5))).has(`"outcome":"applied"`)
 
 	// A client of the last release stores no record any more, but its redelivery still finds the outcome.
 	admin.want(409, batchOf(paymentOps("t/pay/2", move(annEUR, shopEUR, 5))...)).breaks("decided_by", "t/pay/2").has("upgrade your client")
@@ -93,13 +93,13 @@ func TestOlderBookDemandsItsBounds(t *testing.T) {
 func TestListIsDecidedInItsOrder(t *testing.T) {
 	admin := startDecidedBook(t)
 	admin.wantOutcomes("declined applied applied applied applied conflict applied_before declined declined", "",
-		payment("t/pay/early", annEUR, shopEUR, 150),
-		payment("t/pay/more", bankEUR, annEUR, 100),
-		payment("t/pay/late", annEUR, shopEUR, 150),
+		paymentOf("t/pay/early", annEUR, shopEUR, 150),
+		paymentOf("t/pay/more", bankEUR, annEUR, 100),
+		paymentOf("t/pay/late", annEUR, shopEUR, 150),
 		reservationOf("t/pay/hold", annEUR, 50),
 		captureOf("t/pay/hold", shopEUR, 20),
 		voidOf("t/pay/hold"),
-		payment("t/pay/late", annEUR, shopEUR, 150),
+		paymentOf("t/pay/late", annEUR, shopEUR, 150),
 		voidOf("t/pay/unseen"),
 		reservationOf("t/pay/unseen", annEUR, 1),
 	)
@@ -110,12 +110,12 @@ func TestTransferWithoutOutcomeBlocksOnlyDeclines(t *testing.T) {
 	admin := startNode(t).as("root", "admin", "")
 	admin.want(201, "PUT /v1/kv/text no number")
 	bounded := func(key, from, to string) string {
-		return strings.Replace(payment(key, from, to, 5), `"amount":-5`, `"amount":-5,"min":0`, 1)
+		return strings.Replace(paymentOf(key, from, to, 5), `"amount":-5`, `"amount":-5,"min":0`, 1)
 	}
 
 	// Only applying the first transfer finds its fault, when the others are already in the log.
-	list := []string{payment("1", "text", "ann", 5), bounded("2", "ann", "shop"), bounded("3", "shop", "bank"),
-		bounded("4", "bob", "ann"), payment("5", "bank", "ann", 1), payment("1", "bank", "ann", 5)}
+	list := []string{paymentOf("1", "text", "ann", 5), bounded("2", "ann", "shop"), bounded("3", "shop", "bank"),
+		bounded("4", "bob", "ann"), paymentOf("5", "bank", "ann", 1), paymentOf("1", "bank", "ann", 5)}
 	admin.wantOutcomes("not_an_integer earlier_undecided earlier_undecided declined applied earlier_undecided", "", list...).
 		has(`"undecided":["1","text","ann","2","shop","3","bank"]`)
 
@@ -126,25 +126,25 @@ func TestTransferWithoutOutcomeBlocksOnlyDeclines(t *testing.T) {
 func TestRetryWithItsSaltIsApplied(t *testing.T) {
 	admin := startDecidedBook(t)
 	salt := `,"salt":"` + strings.Repeat("7", 32) + `"`
-	request := payment("t/pay/1", annEUR, shopEUR, 5, salt, `,"subject":"ann","data":"tea"`)
+	request := paymentOf("t/pay/1", annEUR, shopEUR, 5, salt, `,"subject":"ann","data":"tea"`)
 
 	for range 2 {
 		admin.want(200, "POST /v1/transfers?prove=state "+request).has(`"outcome":"applied"`, `"record":`, `"answer":`, `"state":`)
 	}
 	admin.as("other", "writer", "").want(200, "POST /v1/transfers?prove=state "+request).has("applied_before").lacks(`"record":`)
-	admin.want(422, post(payment("t/pay/2", annEUR, shopEUR, 5, salt))).has("idempotency_mismatch")
+	admin.want(422, post(paymentOf("t/pay/2", annEUR, shopEUR, 5, salt))).has("idempotency_mismatch")
 }
 
 func TestKeyStoreOutageFailsOnlyTransfersWithSubjects(t *testing.T) {
 	admin := startDecidedBook(t)
 	private := func(key, name string) string {
-		return payment(key, bankEUR, shopEUR, 1, fmt.Sprintf(`,"subject":%q,"data":1`, name))
+		return paymentOf(key, bankEUR, shopEUR, 1, fmt.Sprintf(`,"subject":%q,"data":1`, name))
 	}
 	admin.want(200, post(private("t/pay/first", "ann")))
 
 	admin.isStoreDown.Store(true)
-	admin.wantOutcomes("applied key_store_unavailable applied key_store_unavailable", "", payment("t/pay/1", annEUR, shopEUR, 1),
-		private("t/pay/2", "bob"), payment("t/pay/3", annEUR, shopEUR, 1), private("t/pay/4", "eve"))
+	admin.wantOutcomes("applied key_store_unavailable applied key_store_unavailable", "", paymentOf("t/pay/1", annEUR, shopEUR, 1),
+		private("t/pay/2", "bob"), paymentOf("t/pay/3", annEUR, shopEUR, 1), private("t/pay/4", "eve"))
 }
 
 func TestCallerLearnsNothingOfOtherKeys(t *testing.T) {
@@ -155,6 +155,7 @@ func TestCallerLearnsNothingOfOtherKeys(t *testing.T) {
 	shop.wantOutcomes("forbidden forbidden", "", voidOf("t/pay/hold"), captureOf("t/pay/none", shopEUR, 1)).lacks(annEUR)
 
 	clerk := admin.as("clerk", "writer", `,"prefixes":["t/w/shop/","t/pay/"]`)
+	clerk.wantOutcomes("hold_exceeded forbidden", `"skip_rejected":true,`, captureOf("t/pay/hold", shopEUR, 51), voidOf("t/pay/hold"))
 	clerk.want(403, post(captureOf("t/pay/hold", shopEUR, 1)))
 	admin.want(200, post(captureOf("t/pay/hold", shopEUR, 1))).has(`"key":"t/pay/hold+close","outcome":"applied"`)
 }
@@ -163,7 +164,7 @@ func TestLimitsOfLists(t *testing.T) {
 	admin := startDecidedBook(t)
 	var list []string
 	for i := range transfer.MaxListed + 1 {
-		list = append(list, payment(fmt.Sprint("t/pay/", i), bankEUR, shopEUR, 1))
+		list = append(list, paymentOf(fmt.Sprint("t/pay/", i), bankEUR, shopEUR, 1))
 	}
 
 	admin.want(413, post(`{"transfers":[`+strings.Join(list, ",")+`]}`)).has("batch_too_large")
@@ -177,10 +178,10 @@ func TestAccountThatHadASubjectCanBePaid(t *testing.T) {
 	admin.want(201, "PUT /v1/kv/"+annEUR+" 0", of("ann"))
 	admin.want(409, decidedRules).breaks("opening_state", annEUR)
 	admin.want(200, "DELETE /v1/kv/"+annEUR)
-	admin.want(409, post(payment("t/pay/1", bankEUR, annEUR, 5))).has("add_to_subject")
+	admin.want(409, post(paymentOf("t/pay/1", bankEUR, annEUR, 5))).has("add_to_subject")
 
 	admin.want(200, decidedRules)
-	admin.want(200, post(payment("t/pay/1", bankEUR, annEUR, 5))).has(`"balances":["-5","5"]`)
+	admin.want(200, post(paymentOf("t/pay/1", bankEUR, annEUR, 5))).has(`"balances":["-5","5"]`)
 }
 
 func TestChangeOfRulesCannotUndoAnother(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/payments/accounts"
 	"github.com/scribe-ledger/scribe/internal/payments/transfer"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -128,7 +129,10 @@ func (p *Plan) ReadsLedger() bool {
 
 // readsLedger reports whether r cannot become a command before its records have been read. A redelivery with a
 // subject must not be encrypted, because that would create a new key for a subject that was erased since.
-func readsLedger(r *transfer.Request) bool { return r.IsClosing() || r.Subject != "" }
+// One that is forced must get its outcome, even if its book is gone.
+func readsLedger(r *transfer.Request) bool {
+	return r.IsClosing() || r.Subject != "" || accounts.CheckNoForce(r.Adds) != nil
+}
 
 // NextRun returns the commands to write as one chain. There may be none, if it has settled requests without
 // any. An error concerns the cluster, and ends the plan.

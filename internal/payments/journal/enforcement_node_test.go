@@ -56,9 +56,9 @@ func TestNodeStoresNoBreach(t *testing.T) {
 }
 
 func connectAs(t *testing.T, s *nodetest.Server, admin *client.Client, name, role string) *client.Client {
-	key, err := admin.AddKey(t.Context(), client.NewAccessKey{Name: name, Role: role})
+	key, err := admin.AddKey(t.Context(), client.NewAccessKey{AccessKey: client.AccessKey{Name: name, Role: role}})
 	testkit.NoError(t, err)
-	return s.Connect(client.Options{Key: key.Secret})
+	return s.Connect(client.Options{Key: key.GeneratedSecret})
 }
 
 func payment(key, from, to string, amount int64) client.Transfer {

@@ -115,7 +115,10 @@ func (r *Request) NewRecord(reservation *Record) (_ *Record, err error) {
 	case r.IsClosing():
 		record.Adds, err = reservation.ClosingAdds(r.Adds)
 	}
-	return record, err
+	if err != nil {
+		return nil, err
+	}
+	return record, nil
 }
 
 // NewEarlyVoid returns the record of a void whose reservation has not arrived.
