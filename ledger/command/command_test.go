@@ -267,11 +267,13 @@ func FuzzDecode(f *testing.F) {
 		}
 		f.Add(data)
 	}
-	extended, err := EncodeWrite(extendedWrite())
-	if err != nil {
-		f.Fatal(err)
+	for _, w := range []*Write{extendedWrite(), decidedWrite(), termsWrite()} {
+		extended, err := EncodeWrite(w)
+		if err != nil {
+			f.Fatal(err)
+		}
+		f.Add(extended)
 	}
-	f.Add(extended)
 	for _, data := range indexCommands(f) {
 		f.Add(data)
 	}
