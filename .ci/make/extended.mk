@@ -95,7 +95,7 @@ BRIDGE ?= 3c7cb96
 
 .PHONY: upgrade
 upgrade: $(BIN)/older/$(OLDER)/scribe-node $(BIN)/older/$(BRIDGE)/scribe-node $(BIN)/older/$(RELEASE)/scribe-node ## upgrade RELEASE node by node and back under load, and raise OLDER to the floor; UPGRADE=-quiet also checks pauses
-	$(GO) test $(E2E)/cluster -tags upgrade -run '^Test(RollingUpgrade|UpgradeAndBack)$$' -count 1 -v -older $(abspath $(BIN))/older/$(RELEASE) $(UPGRADE)
+	$(GO) test $(E2E)/cluster -tags upgrade -run '^Test(RollingUpgrade|UpgradeAndBack|PaymentsThroughAnUpgrade)$$' -count 1 -v -older $(abspath $(BIN))/older/$(RELEASE) $(UPGRADE)
 	$(GO) test $(E2E)/cluster -tags upgrade -run '^TestFloor' -count 1 -v -older $(abspath $(<D)) -bridge $(abspath $(BIN))/older/$(BRIDGE)
 	$(GO) test $(E2E)/regions -tags upgrade -run '^TestFailoverBelowFloor$$' -count 1 -v -older $(abspath $(<D))
 

@@ -30,6 +30,7 @@ var (
 	payers       = paymentFlags.Int("callers", 64, "concurrent callers")
 	asTenant     = paymentFlags.Bool("tenant", false, "pay with the access key of a tenant, also through the gateway of the scribe beside -node")
 	python       = paymentFlags.String("python", "", "also measure Python clients, with this `interpreter` that has the SDK and psycopg")
+	withTerms    = paymentFlags.Bool("terms", false, "give each account of the ledger with rules a minimum of its own")
 	rowPattern   = paymentFlags.String("rows", "", "measure only the rows that match this `regexp`")
 )
 
@@ -123,6 +124,9 @@ func (b *bank) fund(ctx context.Context) error {
 
 	_, err := b.plain.SetAccountRules(ctx, client.AccountRules{Records: "transfers/",
 		Accounts: []client.AccountLine{{Prefix: "accounts/", Unit: "EUR", Min: "0"}}})
+	for i := 0; i < len(ops) && *withTerms && err == nil; i++ {
+		_, err = b.plain.LimitAccount(ctx, accountKey(i), client.AccountLimits{Min: "-500"})
+	}
 	return err
 }
 
