@@ -50,9 +50,10 @@ const (
 	Delete       Op = "delete"
 	Add          Op = "add"
 	Batch        Op = "batch"
-	Transact     Op = "transact" // reads Keys, and then makes Writes
-	Pay          Op = "pay"      // one of Transfers as a single call, or several as a list
-	Erase        Op = "erase"    // the subject Key
+	Transact     Op = "transact"     // reads Keys, and then makes Writes
+	Pay          Op = "pay"          // one of Transfers as a single call, or several as a list
+	ChangeTerms  Op = "change_terms" // of the account Key, to Terms
+	Erase        Op = "erase"        // the subject Key
 
 	Audited        Op = "audited"         // reads Key, and asks about the auditor Eq
 	SubjectRecords Op = "subject_records" // of the subject Key
@@ -62,7 +63,7 @@ const (
 
 // LibraryOps are the calls that every client library has.
 var LibraryOps = []Op{Get, GetStream, GetMany, History, Range, Query, Entries, Watch, WatchBatches, Statement, Evidence,
-	Put, PutStream, Delete, Add, Batch, Transact, Pay, Reserve, Capture, Void,
+	Put, PutStream, Delete, Add, Batch, Transact, Pay, Reserve, Capture, Void, ChangeTerms,
 	Erase, Audited, SubjectRecords, ErasureReceipt, BulkWrite}
 
 // The calls of a hold, which are among LibraryOps. Each has one of Transfers, with the hold's key and the adds
@@ -103,7 +104,6 @@ const (
 	KeyPrefixes     Op = "key_prefixes"
 	Books           Op = "books" // a period
 	PeriodStatement Op = "period_statement"
-	ChangeTerms     Op = "change_terms" // of the account Key, to Terms
 )
 
 // A Call is one call of a client. Its JSON form is the request to the driver of an SDK. A field with

@@ -28,7 +28,11 @@ var gatewayRoutes = map[Op]string{
 	Entries: "/verified/entries", Batch: "/verified/batch", Pay: "/verified/transfer",
 	Watch: "/verified/entries", WatchBatches: "/verified/entries",
 	Reserve: "/verified/reserve", Capture: "/verified/capture", Void: "/verified/void",
+	ChangeTerms: "/verified/limit",
 }
+
+// stateRoutes replace the route of a ChangeTerms that has a state.
+var stateRoutes = map[string]string{"frozen": "/verified/freeze", "open": "/verified/unfreeze"}
 
 // A Gateway is the Client for the routes of scribe gateway.
 type Gateway struct {
@@ -123,6 +127,10 @@ func (g *Gateway) toRequest(c *Call) fields {
 		return fields{"key": c.Transfers[0].Key, "debit": c.Transfers[0].Adds[0].toFields(), "timeout_seconds": int(holdTimeout.Seconds())}
 	case Capture:
 		return fields{"key": c.Transfers[0].Key, "adds": []fields{c.Transfers[0].Adds[0].toFields()}}
+	case ChangeTerms:
+		change := fields{"key": c.Key, "min": c.Terms.Min, "max": c.Terms.Max}
+		maps.DeleteFunc(change, func(_ string, text any) bool { return text == "" })
+		return change
 	case Void:
 		return fields{"key": c.Transfers[0].Key}
 	}
@@ -216,6 +224,8 @@ type gatewayResponse struct {
 	Coverage        *Coverage
 	FirstSeq        *uint64 `json:"first_seq"`
 	Balances        []string
+	Balance         string // of an account
+	Terms           Terms
 	Results         []gatewayOutcome
 	gatewayOutcome  // of a hold
 }
@@ -234,7 +244,8 @@ func (g *Gateway) Do(c Call) Result {
 	}
 	body, err := json.Marshal(g.toRequest(&c))
 	testkit.NoError(g.T, err)
-	sent, err := (&http.Client{Transport: g.transport}).Post("http://localhost"+gatewayRoutes[c.Op], "application/json", bytes.NewReader(body))
+	route := cmp.Or(stateRoutes[c.Terms.State], gatewayRoutes[c.Op])
+	sent, err := (&http.Client{Transport: g.transport}).Post("http://localhost"+route, "application/json", bytes.NewReader(body))
 	testkit.NoError(g.T, err)
 	defer sent.Body.Close()
 	var response gatewayResponse
@@ -284,6 +295,10 @@ func (g *Gateway) toResult(c *Call, response *gatewayResponse) Result {
 		r.Items[last].Cursor = response.Entries[last].Position
 	} else if last >= 0 {
 		r.Items[last].Cursor = response.Cursor
+	}
+	if c.Op == ChangeTerms {
+		r.Seq, r.Terms = &response.Seq, response.Terms
+		response.Balances = []string{response.Balance}
 	}
 	for _, text := range response.Balances {
 		balance, err := strconv.ParseInt(text, 10, 64)
