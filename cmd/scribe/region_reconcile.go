@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -67,9 +68,13 @@ rules are never appended. If the tail has one, or another write that the choice
 covers but that cannot be appended, the command appends the rest and exits with 1.
 Repeat those writes yourself, and then add --accept-skipped.
 
+Lost freezes, limits and other changes of terms are listed first. A change is
+appended only if its account is unchanged. Otherwise the list has the command
+that repeats it, and --append exits with 1.
+
 A transfer whose balances have changed is never appended. --transfers writes the
-applied ones to files for scribe pay, in their order and with their keys, bounds
-and data. Declines and transfers with a subject go to separate files, which
+applied ones to files for scribe pay, in their order and with their keys, bounds,
+force and data. Declines and transfers with a subject go to separate files, which
 scribe pay rejects.`,
 		Example: `  scribe reconcile
   scribe reconcile --append unchanged
@@ -143,9 +148,16 @@ func (r *reconcileCmd) run(ctx context.Context, c *client.Client, _ []string) er
 }
 
 // countSkipped adds the rows of one tail that the choice leaves to the operator.
-func (r *reconcileCmd) countSkipped(counts reconcile.Counts) {
+func (r *reconcileCmd) countSkipped(counts reconcile.Counts, changes []*reconcile.Row) {
 	if r.choice != reconcile.All && r.choice != reconcile.Unchanged {
 		return
+	}
+
+	// No choice asks to leave out a freeze.
+	for _, row := range changes {
+		if !row.Terms.IsInEffect() {
+			r.skipped[lostTerms]++
+		}
 	}
 
 	states := []reconcile.State{reconcile.KeyChange, reconcile.IndexChange, reconcile.SubjectChange, reconcile.Uncertain,
@@ -334,7 +346,9 @@ func describeKeyRemedy(row *reconcile.Row) string {
 // processTail prints a tail and, if choice is set, appends the chosen writes as it goes.
 func (r *reconcileCmd) processTail(ctx context.Context, c *client.Client, t *reconcile.Tail,
 	choice reconcile.Choice) (err error) {
-	table, seen, rows := tabwriter.NewWriter(r.out.stdout, 0, 0, 2, ' ', 0), map[reconcile.State]uint{}, 0
+	var changes []*reconcile.Row // of terms
+	var listing bytes.Buffer     // follows those, so it waits for the last row
+	table, seen, rows := tabwriter.NewWriter(&listing, 0, 0, 2, ' ', 0), map[reconcile.State]uint{}, 0
 	source := "LOST REGION" // Scripts may parse this heading.
 	if r.out.isTerminal(r.out.stdout) {
 		source = "OLD MEMBERS"
@@ -361,6 +375,9 @@ func (r *reconcileCmd) processTail(ctx context.Context, c *client.Client, t *rec
 		if row.State == reconcile.SubjectChange {
 			r.warnOfSubjectChange(ctx, c, row)
 		}
+		if row.Terms != nil {
+			changes = append(changes, row)
+		}
 		if r.out.json {
 			return json.NewEncoder(r.out.stdout).Encode(rowJSON(row))
 		}
@@ -370,7 +387,7 @@ func (r *reconcileCmd) processTail(ctx context.Context, c *client.Client, t *rec
 		}
 		rows++
 		if rows%alignedRows == 1 {
-			_ = table.Flush() // the final Flush reports any error
+			_ = table.Flush() // A buffer does not fail.
 			fmt.Fprintln(table, "SEQ\tTIME\tKEY\t"+source+"\tSTATE\tWRITTEN SINCE")
 		}
 		return printRow(ctx, c, table, row)
@@ -384,11 +401,14 @@ func (r *reconcileCmd) processTail(ctx context.Context, c *client.Client, t *rec
 	if rows > 0 {
 		fmt.Fprintln(table)
 	}
-	if err = cmp.Or(err, table.Flush()); err != nil {
+	_ = table.Flush() // A buffer does not fail.
+	printErr := r.printTermsChanges(changes)
+	_, listErr := listing.WriteTo(r.out.stdout)
+	if err = cmp.Or(err, printErr, listErr); err != nil {
 		return err
 	}
 	if !isPreview {
-		r.countSkipped(counts)
+		r.countSkipped(counts, changes)
 	}
 	return r.printSummary(ctx, t, counts, rows > 0)
 }

@@ -87,8 +87,8 @@ func TestReconcileFailsForSkippedWrites(t *testing.T) {
 		var failed []string
 		for _, choice := range []reconcile.Choice{"", reconcile.All, reconcile.Unchanged, reconcile.None} {
 			cmd := &reconcileCmd{choice: choice, skipped: reconcile.Counts{}}
-			cmd.countSkipped(reconcile.Counts{state: 1})
-			cmd.countSkipped(reconcile.Counts{reconcile.Appended: 1}) // a later tail
+			cmd.countSkipped(reconcile.Counts{state: 1}, nil)
+			cmd.countSkipped(reconcile.Counts{reconcile.Appended: 1}, nil) // a later tail
 			if cmd.skippedError() != nil {
 				failed = append(failed, string(choice))
 			}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/payments/terms"
 )
 
 // A cursor's page ends at this number of keys, or once its values exceed this size.
@@ -73,6 +74,9 @@ func (m *importer) planWrite(ctx context.Context, live *cursor, it *item) error 
 	case e.SubjectID != "" && it.Subject == "":
 		return fmt.Errorf("%s would replace the encrypted value of the key %q, but has no subject; "+
 			"use --subject or --subject-column", m.describeOrigin(it), it.Key)
+	case !terms.Of(e.ContentType).IsZero() && !it.isCopyOfBalance():
+		return fmt.Errorf("%s would remove the terms of the account %q, because it lacks the content type of a balance; "+
+			"import an export that has the field content_type", m.describeOrigin(it), it.Key)
 	case e.Expired:
 		it.revivesExpired = true
 		it.replaces = replacesErased

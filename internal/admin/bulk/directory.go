@@ -14,11 +14,13 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/admin/bulk/datafile"
 	"github.com/scribe-ledger/scribe/internal/base/userfile"
+	"github.com/scribe-ledger/scribe/internal/payments/terms"
 )
 
 // ExportDirectory writes each value to a file under dir, which must be new or empty, and returns
 // their number. A file's path is its key without the directory part of the range's prefix. Keys
-// that are not valid paths are reported and skipped, and cause an error at the end.
+// that are not valid paths, and accounts with terms, are reported and skipped, and cause an error at
+// the end.
 func ExportDirectory(ctx context.Context, c *client.Client, dir string, o ExportOptions) (written int64, err error) {
 	root, err := openEmpty(dir)
 	if err != nil {
@@ -26,14 +28,24 @@ func ExportDirectory(ctx context.Context, c *client.Client, dir string, o Export
 	}
 	defer root.Close()
 	skip, unfit, hasSubjects := strings.LastIndexByte(o.Range.Prefix, '/')+1, 0, false
+	skipKey := func(key, why string) {
+		unfit++
+		if unfit <= maxRejected {
+			o.notef("skipped the key %q: %s", key, why)
+		}
+	}
+
 	err = o.listLive(ctx, c, func(it *item) error {
 		hasSubjects = hasSubjects || it.Subject != ""
+		if !terms.Of(it.ContentType).IsZero() {
+			// An import of the balance alone would undo a freeze.
+			skipKey(it.Key, "a file in a directory cannot hold the account's terms")
+			return nil
+		}
+
 		err := createFile(root, it.Key[skip:], userfile.ModeOfValue(it.Subject), it.Value)
 		if why := invalidPathReason(err); why != "" {
-			unfit++
-			if unfit <= maxRejected {
-				o.notef("skipped the key %q: %s", it.Key, why)
-			}
+			skipKey(it.Key, why)
 			return nil
 		}
 		if err != nil {

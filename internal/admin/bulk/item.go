@@ -51,6 +51,12 @@ func (it *item) isSatisfiedBy(e *client.Entry) bool {
 	return r.LeafHash() == e.LeafHash
 }
 
+// isCopyOfBalance reports whether the item's content type states an account's terms, or that it has none.
+func (it *item) isCopyOfBalance() bool {
+	start, _ := integer.CutParameters(it.ContentType)
+	return start == integer.ContentType
+}
+
 // batchOp returns the item's conditional write, which can be applied at most once.
 func (it *item) batchOp() client.BatchOp {
 	op := client.BatchOp{Op: client.OpPut, Key: it.Key, Value: it.Value, ContentType: it.ContentType, Subject: it.Subject, If: client.IfAbsent()}

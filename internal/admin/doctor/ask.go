@@ -15,6 +15,8 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/dial"
+	"github.com/scribe-ledger/scribe/internal/payments/accounts"
+	"github.com/scribe-ledger/scribe/internal/payments/terms"
 )
 
 const (
@@ -124,6 +126,29 @@ func (o Options) queryNode(ctx context.Context, n *Node, visit func([]string)) {
 	if metrics, err := c.Document(ctx, "/metrics/prometheus"); err == nil {
 		n.FreeBytes, n.ReserveBytes = ParseGauge(metrics, "scribe_node_disk_free_bytes"), ParseGauge(metrics, "scribe_node_disk_reserve_bytes")
 	}
+	if n.Status.Level >= terms.Level {
+		n.UndecidedBooks = listUndecidedBooks(ctx, c)
+	}
+}
+
+// listUndecidedBooks returns the records prefixes of the books without decided_by, or nil if the node does not
+// list its books. Other checks report such a node.
+func listUndecidedBooks(ctx context.Context, c *client.Client) (records []string) {
+	var list struct {
+		Books []accounts.Book `json:"books"`
+	}
+	// A node without a leader must not delay the diagnosis.
+	body, err := c.Document(ctx, "/v1/accounts?consistency=stale")
+	if err != nil || json.Unmarshal(body, &list) != nil {
+		return nil
+	}
+
+	for _, book := range list.Books {
+		if !book.IsDecidedByNode() {
+			records = append(records, book.Records)
+		}
+	}
+	return records
 }
 
 // explainFailure describes a failed request and reports whether the access key or TLS caused it.

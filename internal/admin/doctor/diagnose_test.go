@@ -110,6 +110,9 @@ func TestDiagnose(t *testing.T) {
 		{"a tenant cuts through a book", func(f *Facts) {
 			f.Nodes[0].Status.SplitBooks = []client.SplitBook{{Records: "transfers/", Tenant: "acme"}}
 		}, "warning A tenant owns a part of a book;"},
+		{"a book has no decided_by", func(f *Facts) {
+			f.Nodes[0].UndecidedBooks = []string{"transfers/"}
+		}, "notice The node does not decide a book;"},
 		{"a voter died while another was leaving", func(f *Facts) {
 			f.down(3)
 			f.leaderless(1, 2)

@@ -34,6 +34,8 @@ type Node struct {
 	probeFailure string
 
 	FreeBytes, ReserveBytes uint64 // disk space; 0 if unknown
+	// UndecidedBooks has the records prefixes of the books that an admin can convert, so that the node decides them.
+	UndecidedBooks []string
 }
 
 // Health is the part of the /health response that a diagnosis uses.

@@ -80,11 +80,7 @@ func (t *Tail) Append(ctx context.Context, choice Choice, visit func(*Row) error
 	if err != nil {
 		return nil, err
 	}
-	p.planner.books, err = loadBooks(ctx, t.client)
-	if err != nil {
-		return nil, err
-	}
-	if d.Counts, err = t.walkRows(ctx, visit, func(window []*write) error { return p.appendWindow(ctx, choice, window) }); err != nil {
+	if d.Counts, err = p.walkRows(ctx, visit, func(window []*write) error { return p.appendWindow(ctx, choice, window) }); err != nil {
 		return nil, err
 	}
 	d.Done = true

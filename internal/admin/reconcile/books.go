@@ -8,6 +8,7 @@ import (
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/payments/accounts"
 	"github.com/scribe-ledger/scribe/internal/payments/integer"
+	"github.com/scribe-ledger/scribe/internal/payments/terms"
 	"github.com/scribe-ledger/scribe/internal/payments/transfer"
 )
 
@@ -23,11 +24,12 @@ func loadBooks(ctx context.Context, c *client.Client) (*accounts.Table, error) {
 
 	var books *accounts.Table
 	for _, rules := range declared.Rules {
-		book, err := accounts.Parse(encode(rules))
+		// Unlike the stored form, a request can have the version that the ledger lists.
+		request, err := accounts.ParseRequest(encode(rules))
 		if err != nil {
 			return nil, fmt.Errorf("the rules of %q: %w", rules.Records, err)
 		}
-		books, err = books.With(book)
+		books, err = books.With(&request.Book)
 		if err != nil {
 			return nil, fmt.Errorf("the rules of %q: %w", rules.Records, err)
 		}
@@ -46,6 +48,7 @@ func findAdds(books *accounts.Table, w *write) map[*Row]client.BatchOp {
 
 		if balance := parseInteger(r.Value); balance != nil && integer.IsBalance(r.ContentType) {
 			// Only an add of 0 needs no record. If the lost one had another amount, the bounds reject this one.
+			// The ledger gives the account the terms in the content type.
 			adds[r] = client.BatchOp{Op: client.OpAdd, Key: r.Key(), Amount: new(big.Int), Min: balance, Max: balance, ContentType: r.ContentType}
 			continue
 		}
@@ -72,7 +75,8 @@ func toAddOp(add transfer.Add, contentType string) client.BatchOp {
 	return op
 }
 
-// isRejectedByBook reports whether err rejects a batch for a rule, or for a bound of an add from findAdds.
+// isRejectedByBook reports whether err rejects a batch for a rule, or for a bound or the state of an
+// account to which findAdds adds.
 func isRejectedByBook(err error) bool {
-	return client.IsCode(err, client.CodeRuleViolated, client.CodeBoundViolated)
+	return client.IsCode(err, client.CodeRuleViolated, client.CodeBoundViolated, terms.AccountFrozen, terms.AccountClosed)
 }

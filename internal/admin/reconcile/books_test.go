@@ -2,6 +2,7 @@ package reconcile
 
 import (
 	"math/big"
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -39,7 +40,8 @@ func newBookFork(t *testing.T, lose func(twin *fork)) (f, twin *fork) {
 	}
 
 	var err error
-	f.tail, err = Open(t.Context(), f.user, f.tailOf(""), "")
+	c := f.connect(client.Options{Rounds: 1, HTTPClient: &http.Client{Transport: f}})
+	f.tail, err = Open(t.Context(), c, f.tailOf(""), "")
 	f.must(err)
 	t.Cleanup(f.tail.Close)
 	return f, twin
@@ -64,6 +66,9 @@ func (f *fork) appendAll() (states, transfers string) {
 func (f *fork) listAccounts() (versions []string) {
 	for e, err := range f.user.Range(f.Context(), client.RangeOptions{Prefix: "w/"}) {
 		f.must(err)
+		if e.Key == "w/bank" {
+			e.ContentType = "" // Each twin has paid from it with its own salt.
+		}
 		versions = append(versions, e.Key+" "+string(e.Value)+" "+e.ContentType)
 	}
 	return versions

@@ -92,6 +92,8 @@ type Row struct {
 	Since *client.Entry `json:"since,omitempty"`
 	// the content of a transfer's record, unless its write has been appended or retried
 	Transfer *Transfer `json:"transfer,omitempty"`
+	// set if the row has changed the terms of an account
+	Terms *TermsChange `json:"terms_change,omitempty"`
 
 	// The remaining fields are set only for a BalanceConflict.
 	Batch          *uint64 `json:"batch,omitempty"`           // the seq of the write's first row
@@ -141,6 +143,12 @@ func (t *Tail) newPass(ctx context.Context, choice Choice) (*pass, error) {
 	}
 	t.held = planner.held // for the runs over later tails
 
+	var err error
+	planner.books, err = loadBooks(ctx, t.client)
+	if err != nil {
+		return nil, err
+	}
+
 	retries, err := t.newRetryFinder(ctx, planner, nil)
 	if err != nil {
 		return nil, err
@@ -162,18 +170,19 @@ func (t *Tail) Show(ctx context.Context, visit func(*Row) error) (Counts, error)
 	if err != nil {
 		return nil, err
 	}
-	return t.walkRows(ctx, visit, func(window []*write) error {
+	return p.walkRows(ctx, visit, func(window []*write) error {
 		_, err := p.refreshStates(ctx, window)
 		return err
 	})
 }
 
 // walkRows calls setStates for each window, and then visits and counts the window's rows.
-func (t *Tail) walkRows(ctx context.Context, visit func(*Row) error, setStates func([]*write) error) (Counts, error) {
+func (p *pass) walkRows(ctx context.Context, visit func(*Row) error, setStates func([]*write) error) (Counts, error) {
 	counts := Counts{}
-	amounts := amountFinder{tail: t, balances: map[string]*big.Int{}}
+	amounts := amountFinder{tail: p.Tail, balances: map[string]*big.Int{}}
+	changes := newTermsFinder(p.Tail, p.planner.books)
 	deferred := deferredAccounts{}
-	err := t.forEachWindow(func(window []*write) error {
+	err := p.forEachWindow(func(window []*write) error {
 		if err := setStates(window); err != nil {
 			return err
 		}
@@ -181,7 +190,10 @@ func (t *Tail) walkRows(ctx context.Context, visit func(*Row) error, setStates f
 			if err := amounts.describe(ctx, w); err != nil {
 				return err
 			}
-			describeTransfers(w, deferred)
+			if err := changes.describe(ctx, w); err != nil {
+				return err
+			}
+			describeTransfers(w, p.planner.books, deferred)
 			for _, r := range w.rows {
 				counts[r.State]++
 				if err := visit(r); err != nil {

@@ -26,6 +26,7 @@
 //     A transfer's record likewise never replaces a newer version, and is never replaced.
 //   - In a book, a transfer's balances are appended as the adds of its record (books.go). A write that
 //     breaks the book's rules is skipped, and holds back the later writes of its balances.
+//   - A change of an account's terms is appended like any balance, and is reported even then (terms.go).
 //   - The versions of a key are appended in order. The ledger's own entries are never appended.
 //   - Only one window of values is in memory at a time.
 package reconcile

@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/payments/integer"
+	"github.com/scribe-ledger/scribe/internal/payments/transfer"
 )
 
 // An intent announces a write whose companions do not fit in its batch.
@@ -130,9 +132,13 @@ func (t *Tail) resumeLarge(ctx context.Context) error {
 		return err
 	}
 	companions, carried := []companion{in.companion}, []client.BatchOp(nil)
+	restored := map[uint64]*Origin{} // the other form in which the ledger may store a row, by its seq
 	if err := t.forEachWindow(func(window []*write) error {
 		if at := slices.IndexFunc(window, func(w *write) bool { return w.rows[0].LeafHash == in.LeafHash }); at >= 0 {
 			carried = window[at].carried
+			for _, r := range window[at].rows {
+				restored[r.Seq] = r.asRestored()
+			}
 			for _, r := range window[at].rows[1:] {
 				companions = append(companions, companion{Origin: r.Origin, Conflict: in.Conflict, Void: slices.Contains(in.Voids, r.Seq)})
 			}
@@ -141,16 +147,34 @@ func (t *Tail) resumeLarge(ctx context.Context) error {
 	}); err != nil {
 		return err
 	}
-	seq, found, err := t.findVersions(ctx, slices.DeleteFunc(slices.Clone(companions), func(c companion) bool { return c.Void }), stored.Seq)
+	withVersions := slices.DeleteFunc(slices.Clone(companions), func(c companion) bool { return c.Void })
+	seq, found, err := t.findVersions(ctx, withVersions, restored, stored.Seq)
 	if !found {
 		return err
 	}
 	return t.writeCompanions(ctx, companions, carried, seq)
 }
 
-// findVersions searches for consecutive entries that have the contents of the companions' origins,
-// and returns the seq of the first. It ignores seqs below the argument after.
-func (t *Tail) findVersions(ctx context.Context, companions []companion, after uint64) (seq uint64, found bool, err error) {
+// asRestored returns r's origin with the value that a book which the node decides stores for a declined
+// record. It returns nil for any other row.
+func (r *Row) asRestored() *Origin {
+	if r.ContentType != integer.TransferContentType {
+		return nil
+	}
+	record, err := transfer.Parse(r.Value)
+	if err != nil || record.Outcome != transfer.Declined {
+		return nil
+	}
+
+	marked, value := r.Origin, transfer.MarkRestored(r.Value)
+	marked.Size, marked.ValueHash = uint64(len(value)), fmt.Sprintf("%x", sha256.Sum256(value))
+	return &marked
+}
+
+// findVersions searches for consecutive entries that have the contents of the companions' origins, or of
+// their forms in restored, and returns the seq of the first. It ignores seqs below the argument after.
+func (t *Tail) findVersions(ctx context.Context, companions []companion, restored map[uint64]*Origin,
+	after uint64) (seq uint64, found bool, err error) {
 	if len(companions) == 0 {
 		return 0, false, nil
 	}
@@ -166,7 +190,9 @@ func (t *Tail) findVersions(ctx context.Context, companions []companion, after u
 			if err != nil {
 				return 0, false, err
 			}
-			if !companions[matched].hasContentOf(e) {
+			want := &companions[matched]
+			isRestored := restored[want.Seq] != nil && restored[want.Seq].hasContentOf(e)
+			if !isRestored && !want.hasContentOf(e) {
 				break
 			}
 			matched++

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/scribe-ledger/scribe/internal/payments/accounts"
+	"github.com/scribe-ledger/scribe/internal/payments/terms"
 	"github.com/scribe-ledger/scribe/internal/payments/transfer"
 )
 
@@ -20,6 +22,39 @@ type deferredAdds struct {
 }
 
 func isDebit(a transfer.Add) bool { return strings.HasPrefix(a.Amount, "-") }
+
+// withStoredBounds returns the adds of a valid record, with the bounds that the node applies to them in book.
+// following is the rest of the record's write, which has the terms of the accounts.
+func withStoredBounds(book *accounts.Book, r *transfer.Record, following []*Row) []transfer.Add {
+	if !book.IsDecidedByNode() || !hasMovedMoney(r, following) {
+		return r.Adds
+	}
+
+	adds := slices.Clone(r.Adds)
+	balances := following[r.FirstAddSeq(0)-1:]
+	for i := range adds {
+		add, limits := &adds[i], book.LimitsOf(r, i)
+		stored := terms.Of(balances[i].ContentType).Or(limits.Rules)
+		switch {
+		case limits.IsExempt || limits.IsForced:
+			// Only the request's bounds apply.
+		case isDebit(*add):
+			add.Min = tighterBound(add.Min, stored.Min.String(), +1)
+		default:
+			add.Max = tighterBound(add.Max, stored.Max.String(), -1)
+		}
+	}
+	return adds
+}
+
+// tighterBound returns stored if it is a number that compares to own as order says, and otherwise own.
+func tighterBound(own, stored string, order int) string {
+	ownNumber, storedNumber := parseInteger([]byte(own)), parseInteger([]byte(stored))
+	if storedNumber != nil && (ownNumber == nil || storedNumber.Cmp(ownNumber) == order) {
+		return stored
+	}
+	return own
+}
 
 // place returns the final group of the next transfer, given the group of its record alone.
 func (d deferredAccounts) place(adds []transfer.Add, group TransferGroup) TransferGroup {

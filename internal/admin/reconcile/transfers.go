@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/payments/accounts"
 	"github.com/scribe-ledger/scribe/internal/payments/integer"
 	"github.com/scribe-ledger/scribe/internal/payments/transfer"
 )
@@ -37,7 +38,7 @@ type Transfer struct {
 }
 
 // describeTransfers sets Row.Transfer for each record of w whose write has not reached the ledger.
-func describeTransfers(w *write, deferred deferredAccounts) {
+func describeTransfers(w *write, books *accounts.Table, deferred deferredAccounts) {
 	for i, r := range w.rows {
 		isRecord := r.Op == client.OpPut && r.ContentType == integer.TransferContentType
 		isInLedger := r.State == Appended || r.State == Reconciled || r.State == Retried
@@ -49,7 +50,8 @@ func describeTransfers(w *write, deferred deferredAccounts) {
 		if !canEmbed(record.Data) {
 			record.Data = nil
 		} else if err == nil {
-			group = deferred.place(record.Adds, classifyTransfer(record, r, w.rows[i+1:]))
+			following := w.rows[i+1:]
+			group = deferred.place(withStoredBounds(books.Find(r.Key()), record, following), classifyTransfer(record, r, following))
 		}
 		r.Transfer = &Transfer{Key: r.Key(), Hold: record.Hold, Adds: record.Adds, Data: record.Data}
 		if err == nil {

@@ -50,7 +50,7 @@ func TestTransferGroups(t *testing.T) {
 		for _, key := range tc.following {
 			w.rows = append(w.rows, &Row{Origin: Origin{KeyText: key, ContentType: integer.ContentType}})
 		}
-		describeTransfers(w, deferredAccounts{})
+		describeTransfers(w, nil, deferredAccounts{})
 		var got TransferGroup
 		if row.Transfer != nil {
 			got = cmp.Or(row.Transfer.Withheld, GroupPay)

@@ -106,12 +106,13 @@ func Steps() []Step {
 		MarkWhen:        "Without such a list, repeat them by hand, and acknowledge that",
 		applies:         func(l *List, f Facts) bool { return f.Risks.LacksRevocations || l.BlocksApplications() },
 	}, {
-		Name:     "accounts",
-		Problem:  "the latest changes of the account rules may be missing",
-		Do:       "Before clients connect, compare the rules with the newest that you have declared, and set those again",
+		Name:    "accounts",
+		Problem: "the latest changes of the account rules may be missing, and so may freezes and limits",
+		Do: "Before clients connect, repeat the latest freezes, limits and closings with scribe accounts. " +
+			"Compare the rules with the newest that you have declared, and set those again",
 		Command:  "scribe accounts show",
 		Mark:     "accounts",
-		MarkWhen: "Once the rules are right, acknowledge that",
+		MarkWhen: "Once the rules and the terms are right, acknowledge that",
 		applies:  func(_ *List, f Facts) bool { return f.HasBooks },
 	}, {
 		Name:            holdsStep,

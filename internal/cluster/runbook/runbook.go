@@ -36,6 +36,7 @@ const (
 	StepsRemain       Heading = "Steps remain after a disaster"
 	ExpiryLate        Heading = "Values do not expire"
 	SplitBook         Heading = "A tenant owns a part of a book"
+	UndecidedBook     Heading = "The node does not decide a book"
 	MemberDown        Heading = "A member is down"
 	DoesNotStart      Heading = "A node does not start"
 	NotReady          Heading = "A node is not ready"

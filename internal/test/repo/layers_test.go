@@ -96,7 +96,7 @@ var layers = []map[string]string{
 		"tier/objstore":              "backoff condition merkle metricset quota segfile timeline tlog vfs wire",
 	},
 	{
-		"internal/payments/journal":  "accounts humanize integer transfer",
+		"internal/payments/journal":  "access accounts humanize integer terms transfer",
 		"internal/security/erasure":  "system tlog wire",
 		"internal/security/trust":    "merkle plaintext reload sign tlog userfile vfs",
 		"internal/storage/folder":    "objstore vfs watchdog",
@@ -173,7 +173,7 @@ var layers = []map[string]string{
 		"internal/admin/calljson":   "client humanize integer opfield transfer",
 		"internal/admin/holdexpiry": "accounts client transfer userfile",
 		"internal/payments/books":   "accounts client humanize journal position transfer",
-		"internal/admin/bulk":       "client datafile erasure history integer tlog userfile",
+		"internal/admin/bulk":       "client datafile erasure history integer terms tlog userfile",
 		"internal/admin/failback":   "client dial identity merkle raft recovery transport",
 		"internal/admin/forward":    "backoff client dial history jsonenc plaintext position release sign userfile vfs",
 		"internal/admin/fsck": `access accounts archive bootstrap command discovery erasure humanize identity index keybackup ledger
@@ -182,7 +182,7 @@ var layers = []map[string]string{
 			manifest objstore raft segfile sstable thintail tlog vfs wal`,
 		"internal/admin/lake":      "client history objstore spool tlog vfs",
 		"internal/admin/migrate":   "access client dial history humanize spool system tlog",
-		"internal/admin/reconcile": "access accounts client command erasure index integer manifest merkle percent recovery system tlog transfer userfile",
+		"internal/admin/reconcile": "access accounts client command erasure index integer manifest merkle percent recovery system terms tlog transfer userfile",
 		"internal/storage/readonly": `access accounts archive clock condition erasure index ledger merkle metricset
 			nodeapi objstore prove quota raft sign stateproof subject tier tlog vfs`,
 	},
@@ -192,8 +192,8 @@ var layers = []map[string]string{
 			objstore ownership readonly segfile sign subject system tier tlog vfs`,
 	},
 	{
-		"internal/admin/doctor": `bootstrap certs checklist client condition config diag dial fsck humanize
-			identity manifest raft runbook vfs`,
+		"internal/admin/doctor": `accounts bootstrap certs checklist client condition config diag dial fsck humanize
+			identity manifest raft runbook terms vfs`,
 		"internal/admin/setup": "archive bootstrap certs client config objopen objstore prometheus sign subject userfile",
 		"internal/cluster/lifecycle": `archive backup config datadir discovery failover identity keybackup node objstore ownership recovery
 			tier vfs wal`,
@@ -207,7 +207,7 @@ var layers = []map[string]string{
 	{
 		"embedded/embeddedtest": "client embedded",
 		"cmd/scribe": `access accounts archive audit auditfeed awskms backoff backup books bootstrap bulk calljson certs checklist client
-			config cosig datafile diag dial doctor erasure evidence failback forward fsck gateway history holdexpiry httpapi httpserver humanize identity index inspect integer jsonfilter keybackup keyprefix lake masterkey migrate objopen
+			config cosig datafile diag dial doctor erasure evidence failback forward fsck gateway history holdexpiry httpapi httpserver humanize identity index inspect integer journal jsonfilter keybackup keyprefix lake masterkey migrate objopen
 			logflow objstore plaintext position readlog readonly reconcile recovery reload segfile setup sign sstable subject system terms tlog transfer trust userfile vfs
 			wiring witness xlsx`,
 		"cmd/scribe-cluster": "certs client config diag identity signer vfs",
