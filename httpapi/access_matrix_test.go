@@ -53,6 +53,9 @@ var accessMatrix = []struct{ request, body, in string }{
 	{"GET /v1/entries", "", "reader reader-own writer writer-own auditor auditor-own confirmer admin"},
 	{"GET /v1/entries?where=a:1", "", "reader reader-own writer writer-own confirmer admin"},
 	{"GET /v1/range?where=a:1", "", "reader reader-own writer writer-own confirmer admin"},
+	{"POST /v1/transfers", "{}", "writer writer-own admin"}, // TestCallerLearnsNothingOfOtherKeys checks the prefixes.
+	{"PATCH /v1/terms/own/3", `{"min":0}`, "writer writer-own admin"},
+	{"PATCH /v1/terms/foreign/3", `{"min":0}`, "writer admin"},
 	{"GET /v1/accounts", "", inspectorsAndOperators},
 	{"PUT /v1/accounts", "{}", "admin"},
 	{"DELETE /v1/accounts?records=t/", "", "admin"},

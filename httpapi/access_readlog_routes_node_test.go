@@ -128,7 +128,8 @@ var otherRoutes = map[string]string{
 		/v1/admin/tenants/{name} /v1/admin/failback /v1/admin/reconcile`,
 	"PUT":    `/{key} /v1/kv/{key} /v1/erasable/{key} /v1/accounts`,
 	"DELETE": `/{key} /v1/kv/{key} /v1/accounts /v1/admin/indexes/{name} /v1/admin/keys/{name}`,
-	"POST": `/v1/batch /v1/stream /v1/audits /v1/proof/audit /v1/proof/erasure /v1/subjects/erased /v1/admin/indexes
+	"PATCH":  `/v1/terms/{key}`,
+	"POST": `/v1/batch /v1/transfers /v1/stream /v1/audits /v1/proof/audit /v1/proof/erasure /v1/subjects/erased /v1/admin/indexes
 		/v1/admin/subjects/describe /v1/admin/subjects/erase /v1/admin/subjects/hold /v1/admin/subjects/release
 		/v1/admin/subjects/plaintext /v1/admin/subjects/replay /v1/admin/revocations /v1/admin/keystore/restore /v1/admin/keystore/rotate /v1/admin/keystore/sweep
 		/v1/admin/keystore/loss /v1/admin/stores/take /v1/admin/checklist /v1/admin/seal /v1/admin/compact /v1/admin/tier
@@ -250,7 +251,7 @@ func TestReadLogCoversEveryRoute(t *testing.T) {
 
 	m.log.isFull.Store(false)
 	fill := strings.NewReplacer("{key}", "t%2Fplain", "{name}", "t", "{id}", m.subjectID, "{part}", "log", "{target}", "1/health")
-	for _, method := range []string{"GET", "PUT", "DELETE", "POST"} {
+	for _, method := range []string{"GET", "PUT", "DELETE", "PATCH", "POST"} {
 		for path := range strings.FieldsSeq(otherRoutes[method]) {
 			for _, accept := range responseTypes {
 				m.check(method+" "+fill.Replace(path), accept)

@@ -170,8 +170,10 @@ func TestTransferIsInterrupted(t *testing.T) {
 		c, forward := n.connect(other, nil), n.http.Transport.RoundTrip
 		topUp(t, c, 10)
 
+		retrying := o
+		retrying.Rounds = 2
 		loseResponses := func(count int) *client.Client {
-			return n.connect(o, n.interceptTransfers(func(r *http.Request) (*http.Response, error) {
+			return n.connect(retrying, n.interceptTransfers(func(r *http.Request) (*http.Response, error) {
 				response, err := forward(r)
 				count--
 				if err != nil || count < 0 {

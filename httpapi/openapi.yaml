@@ -209,7 +209,7 @@ paths:
         default: {$ref: '#/components/responses/Problem'}
   /v1/transfers:
     post:
-      operationId: transfer
+      operationId: decideTransfers
       summary: Decide a transfer, a step of a hold, or a list of them
       description: Repeating a request is always safe. See docs/reference/format/transfer.md.
       parameters:
@@ -220,7 +220,7 @@ paths:
       requestBody:
         required: true
         content:
-          application/json: {schema: {$ref: '#/components/schemas/Transfer'}}
+          application/json: {schema: {$ref: '#/components/schemas/TransferRequest'}}
       responses:
         '200':
           description: The transfer has an outcome, which can be a decline or a conflict. A list has one result for each transfer.
@@ -2632,7 +2632,7 @@ components:
         sum: {type: string, description: 'A decimal integer, which includes the held amounts.'}
         out_of_bounds: {type: integer, format: int64, minimum: 0, description: The accounts that are below their minimum or above their maximum.}
         with_terms: {type: integer, format: int64, minimum: 0, description: The accounts that have terms of their own.}
-    Transfer:
+    TransferRequest:
       type: object
       description: A transfer or a step of a hold, which has a key. A list has only the last three fields instead.
       properties:
@@ -2644,7 +2644,7 @@ components:
         data: {nullable: true, description: Any JSON value. It must be the same in every delivery.}
         subject: {type: string, description: 'Encrypts the data, so that it can be erased.'}
         salt: {type: string, pattern: '^[0-9a-f]{32}$', description: 'Random, and the same in each attempt of one call.'}
-        transfers: {type: array, maxItems: 256, items: {$ref: '#/components/schemas/Transfer'}, description: Decided in this order.}
+        transfers: {type: array, maxItems: 256, items: {$ref: '#/components/schemas/TransferRequest'}, description: Decided in this order.}
         undecided: {type: array, items: {type: string}, description: Those of the earlier responses for the same list.}
         skip_rejected: {type: boolean, description: A rejected transfer does not keep later ones from being declined.}
     TransferAdd:

@@ -2,6 +2,7 @@ package httpapi_test
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -16,7 +17,8 @@ import (
 
 // connect returns a Go client of the node. It sends requests through via, unless that is nil.
 func (c *caller) connect(o client.Options, via http.RoundTripper) *client.Client {
-	if o.HTTPClient, o.Rounds = c.http, 1; via != nil {
+	o.HTTPClient, o.Rounds = c.http, cmp.Or(o.Rounds, 1)
+	if via != nil {
 		o.HTTPClient = &http.Client{Transport: via}
 	}
 	connected, err := client.New([]string{c.url}, o)
