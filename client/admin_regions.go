@@ -9,6 +9,8 @@ import (
 	"time"
 )
 
+const reconcilePath = "/v1/admin/reconcile"
+
 // Regions is one node's view of its cluster's regions.
 type Regions struct {
 	Preferred []string `json:"preferred,omitempty"` // the node's regions.preferred
@@ -180,7 +182,7 @@ func (c *Client) Reconcile(ctx context.Context, ops []BatchOp, claims []byte, id
 	if attempts.isUntrimmed {
 		return BatchReceipt{}, c.untrimmedKeyError(attempts.key)
 	}
-	r := &call{method: http.MethodPost, target: "/v1/admin/reconcile", body: body, limit: maxSmallResponse,
+	r := &call{method: http.MethodPost, target: reconcilePath, body: body, limit: maxSmallResponse,
 		header: map[string]string{"Content-Type": "application/json", inheritHeader: "1", commitHeader: "1"}, key: attempts.key}
 	var w struct {
 		FirstSeq uint64 `json:"first_seq"`

@@ -42,7 +42,7 @@ func (r *call) rejectStrayStatement(e *Error) error {
 	case e.Code == CodeErased:
 		isStray = !r.readsValue
 	case isAboutBalance(e):
-		isStray = r.target != batchPath && r.target != transfersPath && !isUnder(termsPath)
+		isStray = r.target != batchPath && r.target != transfersPath && r.target != reconcilePath && !isUnder(termsPath)
 	case !strings.HasSuffix(string(e.Code), "_not_found") && e.Code != CodePreconditionFailed:
 		// Any request can fail in another way.
 	case isUnder("/v1/kv/"), isUnder("/verify/"):

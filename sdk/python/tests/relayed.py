@@ -34,6 +34,7 @@ COVERED_METHODS = {
     "put": ["put"],
     "put_stream": ["put_stream"],
     "delete": ["delete"],
+    "change_terms": ["limit_account", "freeze_account", "unfreeze_account"],
     "add": ["add"],
     "batch": ["batch"],
     "transact": ["transact"],

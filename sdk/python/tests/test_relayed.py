@@ -20,9 +20,7 @@ UNVERIFIED_METHODS = {
         "add_index close_tenant create_tenant drop_index expire hold hold_tenant issue_access_key "
         "rebuild_index release release_tenant resume_expiry revoke_access_key set_retention"
     ),
-    "has no op in the search; test_accounts.py alters its requests and responses": (
-        "close_account freeze_account limit_account reopen_account unfreeze_account"
-    ),
+    "differs from the covered freeze_account only in its state": "close_account reopen_account",
     "only calls the covered method history, for keys that are the server's claim": (
         "plaintext_versions"
     ),
