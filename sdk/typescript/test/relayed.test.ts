@@ -11,6 +11,7 @@ const UNCOVERED = {
   "sends no request of its own, or only changes what the client trusts":
     "acceptLoss close usesSignedAnswers",
   "only encodes the argument of a covered method": "putJson",
+  "differs from the covered freezeAccount only in its state": "closeAccount reopenAccount",
   "only calls the covered method history, for keys that are the server's claim":
     "plaintextVersions",
   "returns the server's claim, as its documentation says":
