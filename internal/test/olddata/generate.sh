@@ -100,6 +100,10 @@ write_round() {
   if ((level >= 9)); then
     scribe pay "transfers/$n" accounts/bank accounts/ann 5
   fi
+  if ((level >= 11)); then
+    scribe accounts set - <<<'{"records": "holds/", "accounts": [{"prefix": "wallets/", "unit": "EUR"}]}'
+    scribe holds reserve "holds/$n" wallets/ann 5 --for 1h
+  fi
 }
 
 # write_segments leaves a compacted and a flushed segment in the store only, and one on the disk.

@@ -35,6 +35,7 @@ var Sets = []Set{
 	{Level: 9, Members: 1},  // 45b4bd4
 	{Level: 9, Members: 3},  // 45b4bd4
 	{Level: 10, Members: 1}, // 3c7cb96
+	{Level: 11, Members: 1}, // 7762133
 }
 
 // String returns the set's name, such as "cluster-9".
