@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/scribe-ledger/scribe/internal/cluster/identity"
 	"github.com/scribe-ledger/scribe/internal/security/access"
 )
 
@@ -187,6 +188,7 @@ func checkMatrix(t testing.TB, route string, needs []access.Permission) (wrong [
 	m.appendSegment()
 	ring := protectModel(t, m)
 	m.sealed = uint64(len(m.log))
+	m.status.Level = identity.Level // A route above the cluster's level checks no key.
 	api := newAPIWithNeeds(m, route, needs)
 	shown := map[string]string{"no key": "", "wrong key": bearer("scribe_" + strings.Repeat("a", 52))}
 	for name, secret := range ring {

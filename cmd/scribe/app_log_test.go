@@ -36,7 +36,8 @@ var (
 	tenant/create tenant/expire tenant/hold tenant/list tenant/release tenant/resume-expiry tenant/retention
 	tenant/show tier tier/copy tier/evict tier/status transfer trust trust/accept-loss trust/forget trust/show upgrade
 	upgrade/confirm verify version
-	accounts accounts/drop accounts/set accounts/show holds holds/capture holds/expire holds/reserve holds/void
+	accounts accounts/close accounts/drop accounts/freeze accounts/limit accounts/set accounts/show accounts/unfreeze
+	holds holds/capture holds/expire holds/reserve holds/void
 	init init/member init/rehearsal`)
 )
 

@@ -53,6 +53,11 @@ var jsonInputs = []jsonInput{
 	{"/verified/reserve", `{"key":"h/1","debit":{"key":"a","amount":"-1"},@}`, "timeout_seconds", `1`, `2`, `"1"`, "an integer"},
 	{"/verified/capture", `{@,"adds":[{"key":"b","amount":"1"}]}`, "key", `"h/1"`, `"h/2"`, `7`, "a string"},
 	{"/verified/void", `{@}`, "key", `"h/3"`, `"h/4"`, `7`, "a string"},
+	{"/verified/limit", `{"key":"a",@}`, "min", `"1"`, `"2"`, `1`, "a string"},
+	{"/verified/freeze", `{@}`, "key", `"a"`, `"b"`, `7`, "a string"},
+	{"/verified/unfreeze", `{@}`, "key", `"a"`, `"b"`, `7`, "a string"},
+	{"/verified/close", `{@}`, "key", `"a"`, `"b"`, `7`, "a string"},
+	{"/verified/reopen", `{@}`, "key", `"a"`, `"b"`, `7`, "a string"},
 	{"/verified/get", `{@}`, "keys", `["a"]`, `["b"]`, `"a"`, "an array"},
 	{"/verified/range", `{@}`, "limit", `1`, `2`, `"1"`, "an integer"},
 	{"/verified/history", `{@}`, "key", `"a"`, `"b"`, `["a"]`, "a string"},
@@ -108,7 +113,7 @@ func TestUsersJSONIsDecodedInOneWay(t *testing.T) {
 		body, err := io.ReadAll(response.Body)
 		testkit.NoError(t, err)
 		// The ledger has no index and no book, which it notices only after the request has been decoded.
-		lacksTarget := regexp.MustCompile(`index_not_found|hold_not_found|book_required`).Match(body)
+		lacksTarget := regexp.MustCompile(`index_not_found|hold_not_found|book_required|decided_by`).Match(body)
 		if response.StatusCode == http.StatusOK || lacksTarget {
 			return ""
 		}
