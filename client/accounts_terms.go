@@ -130,8 +130,11 @@ func (c *Client) changeTerms(ctx context.Context, key string, request terms.Requ
 		return account, nil
 	}
 
+	// No call takes the idempotency key.
+	if rejection, ok := errors.AsType[*Error](err); ok {
+		rejection.IdempotencyKey = ""
+	}
 	if isOutcomeUnknown(err) {
-		// No call takes the idempotency key.
 		err = &OutcomeUnknownError{Err: withoutIdempotencyKey(err)}
 	}
 	return Account{}, err

@@ -88,7 +88,7 @@ func (h accountsHandler) setBook(c *call) error {
 	}
 
 	found, err := h.changeBook(c, bookplan.Change{Records: r.Records, Book: &r.Book, PartialPrefix: r.PartialPrefix,
-		BaseVersion: r.BaseVersion, PrefersNode: prefersNode})
+		BaseVersion: r.BaseVersion(), PrefersNode: prefersNode})
 	if err != nil {
 		return err
 	}

@@ -67,8 +67,12 @@ func (h kvHandler) readTermsChange(c *call) (*ledger.Command, error) {
 		return nil, badRequest("invalid change of terms: " + err.Error())
 	}
 
-	op := ledger.WriteOp{Key: key, InBook: &command.InBook{Change: &change}}
-	op.SetAdd(new(command.Add))
+	if c.auth.isAppendOnly() && !c.auth.principal.AllowAdds {
+		return nil, forbidden("your access key is append-only, and a change of terms is an add; it needs an access key with --allow-adds")
+	}
+
+	op := ledger.WriteOp{Key: key}
+	op.SetAdd(&command.Add{InBook: &command.InBook{Change: &change}})
 	if change.SetsState {
 		// A mistyped key would otherwise freeze a new account, and leave the intended one open.
 		op.Conditions = []ledger.Condition{{Kind: ledger.IfMatch, Any: true}}

@@ -66,7 +66,8 @@ func TestAccountWithMoneyIsNeitherClosedNorDeleted(t *testing.T) {
 func TestRulesNameWhoChangesTermsAndForces(t *testing.T) {
 	admin := startDecidedBook(t)
 	admin.want(200, strings.Replace(setWalletRules, `{"records"`, `{"terms_by":["risk"],"force_by":["legal"],"records"`, 1))
-	risk, legal := admin.as("risk", "writer", ""), admin.as("legal", "writer", "")
+	risk, legal := admin.as("risk", "writer", `,"append_only":true,"allow_adds":true`), admin.as("legal", "writer", "")
+	admin.as("logger", "writer", `,"append_only":true`).want(403, patch(annEUR, `{"state":"frozen"}`)).has("--allow-adds")
 
 	legal.want(403, patch(annEUR, `{"min":"none"}`)).has(`"rule":"terms_by"`)
 	risk.want(200, patch(annEUR, `{"state":"frozen"}`)).has(`"principal":"risk"`)
@@ -85,6 +86,18 @@ func TestAnyoneChangesTermsInAnUnprotectedLedger(t *testing.T) {
 
 	anyone.want(200, dropWalletRules)
 	anyone.want(200, post(forced("t/pay/1", annEUR, shopEUR, 50))).has(`"outcome":"applied_before"`)
+}
+
+func TestFreezeOutlastsADrop(t *testing.T) {
+	admin := startDecidedBook(t)
+	admin.want(200, patch(annEUR, `{"state":"frozen"}`))
+	admin.want(200, dropWalletRules)
+
+	admin.want(200, post(paymentOf("t/pay/1", bankEUR, annEUR, 1))).has(`"outcome":"applied"`)
+	admin.want(201, batchOf(addOp(annEUR, "-1", ""), addOp(annEUR, "1", "")))
+
+	admin.want(200, decidedRules).has(`"with_terms":1`)
+	admin.want(200, post(paymentOf("t/pay/2", annEUR, shopEUR, 1))).has("account_frozen")
 }
 
 func TestRetriedFreezeDoesNotUndoAnUnfreeze(t *testing.T) {

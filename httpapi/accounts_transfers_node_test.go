@@ -196,6 +196,8 @@ func TestChangeOfRulesCannotUndoAnother(t *testing.T) {
 	admin.want(200, edit(first)) // The rules are already equal.
 	admin.want(409, edit(second)).breaks("version", "t/pay/")
 
+	admin.want(400, edit(`"version":""`)).has("version")
+
 	admin.want(200, edit(`"force_by":["ops"]`))
 	admin.want(200, "GET /v1/accounts").has(`"terms_by":["risk"],"force_by":["ops"]`)
 	admin.want(200, edit(`"terms_by":[]`))

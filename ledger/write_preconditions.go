@@ -59,11 +59,11 @@ func (a *applier) checkPreconditions(w *Command, found Lookups) (outcome, err er
 
 // evaluateOp returns the reason that op i fails, given the newest version of its key, or nil.
 func evaluateOp(op *WriteOp, i int, newest Lookup) error {
-	if b := op.InBook; b != nil && b.UnchangedSince > 0 && newest.Exists && newest.Seq >= b.UnchangedSince {
+	if op.IsOutdatedBy(newest) {
 		return ErrStaleLookups
 	}
 
-	for _, c := range op.Conditions {
+	for _, c := range op.OwnConditions() {
 		if !c.Holds(newest) {
 			return &PreconditionError{OpIndex: i, Exists: newest.Exists, Seq: newest.Seq}
 		}

@@ -35,14 +35,12 @@ func newTransfer(key string, hasData bool, adds ...transfer.Add) *Command {
 	for _, add := range adds {
 		amount, _ := strconv.Atoi(add.Amount)
 		op := WriteOp{Key: []byte(add.Key)}
-		op.SetAdd(&command.Add{Amount: intOf(amount)})
+		op.SetAdd(&command.Add{Amount: intOf(amount), KeepsTerms: true, InBook: new(command.InBook)})
 		if add.IfExists {
 			op.Conditions = []Condition{{Kind: IfMatch, Any: true}}
 		}
-
-		op.InBook = new(command.InBook)
 		if add.Key != "bank" {
-			op.InBook.Rules.Min = terms.At(intOf(0))
+			op.Add.InBook.Rules.Min = terms.At(intOf(0))
 		}
 		w.Ops = append(w.Ops, op)
 	}
@@ -52,8 +50,8 @@ func newTransfer(key string, hasData bool, adds ...transfer.Add) *Command {
 // newTermsChange returns the write that gives an account exactly these terms.
 func newTermsChange(account, text string) *Command {
 	next, _ := terms.Parse(text)
-	op := WriteOp{Key: []byte(account), InBook: &command.InBook{Change: new(terms.Replace(next))}}
-	op.SetAdd(new(command.Add))
+	op := WriteOp{Key: []byte(account)}
+	op.SetAdd(&command.Add{KeepsTerms: true, InBook: &command.InBook{Change: new(terms.Replace(next))}})
 	return (&Command{IsBatch: true, Ops: []WriteOp{op}}).WithCommitments()
 }
 
@@ -201,7 +199,7 @@ func decideInModel(model map[string]*modelAccount, w *Command) (ops []WriteOp, o
 			return decline("bound_violated", key, balance+`,"bound":"0","source":"rules"`), "rules"
 		}
 		a.balance += amount
-		if change := w.Ops[i].InBook.Change; change != nil {
+		if change := w.Ops[i].Add.InBook.Change; change != nil {
 			_, a.state, _ = strings.Cut(change.String(), "state=")
 			a.min = -50 * strings.Count(change.String(), "min")
 		}
@@ -253,7 +251,7 @@ func TestClosingIsStaleAfterItsAccountHasChanged(t *testing.T) {
 	apply := func(data []byte) error { return mustApply(t, l, l.AppliedIndex()+1, data).Err }
 	planClosing := func() []byte {
 		w := newTermsChange("ann", ";state=closed")
-		w.Ops[0].InBook.UnchangedSince = l.NextSeq()
+		w.Ops[0].AssumeUnchanged(l.NextSeq())
 		return encodeFor(t, l, w)
 	}
 	testkit.NoError(t, apply(encodeFor(t, l, newTermsChange("ann", ""))))

@@ -99,7 +99,7 @@ func readAccountRules(env *environment, name string) (rules client.AccountRules,
 	err = json.Unmarshal(request.Encode(), &rules)
 
 	// The stored form omits these, and an empty list, which differs from an absent one.
-	rules.PartialPrefix, rules.Version = request.PartialPrefix, request.BaseVersion
+	rules.PartialPrefix, rules.Version = request.PartialPrefix, request.BaseVersion()
 	rules.TermsBy, rules.ForceBy = request.TermsBy, request.ForceBy
 	return rules, err
 }
@@ -162,9 +162,10 @@ func newAccountsDropCommand(run *runner, out *printer) *cobra.Command {
 		Use:   "drop RECORDS",
 		Short: "End the rules of a book",
 		Long: `Drop ends the rules of the book with the prefix RECORDS, and leaves its keys as
-they are. Any writer can then change those balances, and scribe books fails for a
-period that spans the drop. It is refused while a hold is open or transfers keep
-arriving. Use it to remove accounts or to change a unit, and then set the new rules.`,
+they are. Any writer can then change those balances, even a frozen one, and scribe
+books fails for a period that spans the drop. It is refused while a hold is open or
+transfers keep arriving. Use it to remove accounts or to change a unit, and then set
+the new rules, under which the accounts' terms apply again.`,
 		Example: `  scribe accounts drop transfers/`,
 		Args:    cobra.ExactArgs(1),
 	}, func(ctx context.Context, c *client.Client, args []string) error {

@@ -106,7 +106,7 @@ A reservation that has not arrived yet is then declined when it does.`,
 func (hc *holdStepCmd) reserve(ctx context.Context, c *client.Client, args []string) error {
 	timeout, isValid := parseDays(hc.timeout)
 	if !isValid || timeout <= 0 {
-		return &usageError{"--for requires a positive duration of at most 100 years, such as 7d or 90m"}
+		return &usageError{"--for requires a positive duration in whole days, or in hours and minutes, such as 7d, 36h or 1h30m"}
 	}
 	amount, err := parseHoldAmount(args[2])
 	if err != nil {

@@ -36,6 +36,10 @@ type Add struct {
 	HasMin, HasMax   bool
 	// OnlyBalance makes an ordinary value count as no integer.
 	OnlyBalance bool
+	// KeepsTerms copies the terms in the key's content type. From terms.Level, the node sets it for every add,
+	// so that a freeze outlasts an import, and the time between the drop and the declaration of a book.
+	KeepsTerms bool
+	InBook     *InBook // the node sets it; it needs KeepsTerms
 }
 
 // SetAdd turns op into an add.
@@ -117,7 +121,7 @@ type Balance struct {
 	Failure AddFailure // of any add to this value
 	// IsOrdinary indicates an integer without the content type of a balance. It is not encoded.
 	IsOrdinary bool
-	// Terms is encoded only in the lookup of an op with an InBook.
+	// Terms is encoded only in the lookup of an add with KeepsTerms.
 	Terms terms.Terms
 }
 
@@ -136,7 +140,7 @@ func BalanceOf(contentType string, value []byte) Balance {
 
 // restrict returns the balance as op sees it. An ordinary value can count as no integer.
 func (op *Op) restrict(b Balance) Balance {
-	if op.InBook == nil {
+	if !op.keepsTerms() {
 		b.Terms = terms.Terms{}
 	}
 
@@ -166,16 +170,16 @@ func (op *Op) Resolve(b Balance) AddFailure {
 		return failureOf(refusal, sum)
 	}
 
-	if op.InBook != nil && op.InBook.Change != nil {
-		changed, isAllowed := op.InBook.Change.Apply(b.Terms)
+	if op.ChangesTerms() {
+		changed, isAllowed := op.Add.InBook.Change.Apply(b.Terms)
 		if !isAllowed {
 			return Closed
 		}
 		b.Terms = changed
 	}
-	if !b.Terms.IsZero() {
-		committed, _ := integer.CutParameters(op.ContentType)
-		op.ContentType = committed + b.Terms.String()
+	if op.Add.KeepsTerms {
+		start, _ := integer.CutParameters(op.ContentType)
+		op.ContentType = start + b.Terms.String()
 	}
 	op.Value = sum.Append(nil)
 	return 0
@@ -190,11 +194,11 @@ func (op *Op) DecideAdd(b Balance) (integer.Int, *terms.Refusal) {
 	if op.Add.HasMax {
 		add.Request.Max = terms.At(op.Add.Max)
 	}
-	if op.InBook == nil {
+	if op.Add.InBook == nil {
 		return add.Decide(b.Value, terms.Terms{})
 	}
 
-	add.Limits = op.InBook.Limits
+	add.Limits = op.Add.InBook.Limits
 	return add.Decide(b.Value, b.Terms)
 }
 

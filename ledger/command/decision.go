@@ -69,7 +69,7 @@ func (w *Write) validateDecision() error {
 
 	first := w.FirstAdd()
 	isOther := func(op Op) bool { return op.Add == nil }
-	changesTerms := func(op Op) bool { return op.InBook != nil && op.InBook.Change != nil }
+	changesTerms := func(op Op) bool { return op.ChangesTerms() }
 	switch {
 	case first < 1 || first > 2 || !w.Ops[0].IsPut() || slices.ContainsFunc(w.Ops[first:], isOther):
 		return errors.New("a transfer must be a record, possibly its data, and then only adds")

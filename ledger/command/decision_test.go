@@ -3,6 +3,7 @@ package command
 import (
 	"errors"
 	"reflect"
+	"strings"
 	"testing"
 
 	"github.com/scribe-ledger/scribe/internal/payments/terms"
@@ -19,8 +20,8 @@ func mustParseTerms(text string) terms.Terms {
 }
 
 func addInBook(b InBook) Op {
-	op := Op{Key: []byte("account"), InBook: &b}
-	op.SetAdd(new(Add))
+	op := Op{Key: []byte("account")}
+	op.SetAdd(&Add{KeepsTerms: true, InBook: &b})
 	return op
 }
 
@@ -34,11 +35,15 @@ func decidedWrite() *Write {
 	return w.WithCommitments()
 }
 
-// termsWrite returns a write that uses the other fields of an InBook.
+// termsWrite returns a write with a change of terms, an assumption, and an add outside a book.
 func termsWrite() *Write {
-	change := addInBook(InBook{Change: new(terms.Replace(mustParseTerms(";min=none;state=closed"))), UnchangedSince: 7})
-	deletion := Op{Op: tlog.OpDelete, Key: []byte("other"), OnlyZeroBalance: true, InBook: &InBook{UnchangedSince: 7}, Value: []byte{}}
-	return (&Write{IsBatch: true, Ops: []Op{change, deletion}}).WithCommitments()
+	change := addInBook(InBook{Change: new(terms.Replace(mustParseTerms(";min=none;state=closed")))})
+	change.Conditions = []Condition{{Kind: IfMatch, Any: true}, unchanged(8)}
+	change.AssumeUnchanged(7)
+
+	outside := addInBook(InBook{})
+	outside.Add.InBook = nil
+	return (&Write{IsBatch: true, Ops: []Op{change, outside}}).WithCommitments()
 }
 
 func TestWritesInBooksRoundTrip(t *testing.T) {
@@ -58,15 +63,16 @@ func TestWritesInBooksRoundTrip(t *testing.T) {
 
 func TestInvalidTransferIsNeitherEncodedNorDecoded(t *testing.T) {
 	for name, edit := range map[string]func(*Write){
-		"another record":        func(w *Write) { w.Ops[0].Value = []byte("{}") },
-		"no record":             func(w *Write) { w.Ops, w.Decision.Undecided = w.Ops[1:], nil },
-		"a put after an add":    func(w *Write) { w.Ops = append(w.Ops, w.Ops[0]) },
-		"an undecided record":   func(w *Write) { w.Decision.Undecided = []int{0} },
-		"an op beyond the end":  func(w *Write) { w.Decision.Undecided = []int{3} },
-		"a check":               func(w *Write) { w.Checks = extendedWrite().Checks },
-		"a change of terms":     func(w *Write) { w.Ops[1] = termsWrite().Ops[0] },
-		"an uncommitted add":    func(w *Write) { w.Ops[1] = addInBook(InBook{}) },
-		"terms of the proposer": func(w *Write) { w.Ops[1].ContentType += ";min=none" },
+		"another record":       func(w *Write) { w.Ops[0].Value = []byte("{}") },
+		"no record":            func(w *Write) { w.Ops, w.Decision.Undecided = w.Ops[1:], nil },
+		"a put after an add":   func(w *Write) { w.Ops = append(w.Ops, w.Ops[0]) },
+		"an undecided record":  func(w *Write) { w.Decision.Undecided = []int{0} },
+		"an op beyond the end": func(w *Write) { w.Decision.Undecided = []int{3} },
+		"a check":              func(w *Write) { w.Checks = extendedWrite().Checks },
+		"a change of terms":    func(w *Write) { w.Ops[1] = termsWrite().Ops[0] },
+		"an uncommitted add":   func(w *Write) { w.Ops[1] = addInBook(InBook{}) },
+		"no space for terms":   func(w *Write) { w.Ops[1].ContentType += strings.Repeat("x", maxCommittedBytes) },
+		"two assumptions":      func(w *Write) { w.Ops[1].AssumeUnchanged(1); w.Ops[1].AssumeUnchanged(2) },
 	} {
 		w := decidedWrite()
 		edit(w)

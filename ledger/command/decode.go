@@ -153,21 +153,26 @@ func decodeWrite(d *wire.Decoder, w *Write) {
 
 func decodeOp(d *wire.Decoder, op *Op) {
 	op.Op = tlog.Op(d.U8())
-	if op.Op == opInBook {
-		op.InBook = decodeInBook(d)
+	keepsTerms := op.Op == opKeepsTerms
+	var inBook *InBook
+	if keepsTerms {
+		inBook = decodePrefix(d)
 		op.Op = tlog.Op(d.U8())
 	}
+
 	if op.Op == opAdd || op.Op == opAddToBalance {
 		op.Add = decodeAdd(d)
 		op.Op, op.Add.OnlyBalance = tlog.OpPut, op.Op == opAddToBalance
+		op.Add.KeepsTerms, op.Add.InBook = keepsTerms, inBook
 	}
+	d.FailIf(keepsTerms && op.Add == nil)
 	if op.Op == opDeleteZeroBalance {
 		op.Op, op.OnlyZeroBalance = tlog.OpDelete, true
 	}
 	op.Key = d.Take(d.Uvarint())
 	op.ContentType = string(d.Take(uint64(d.U8())))
 	n := d.U8()
-	if n > maxConditions {
+	if n > maxConditions+1 {
 		d.Fail()
 		return
 	}

@@ -130,7 +130,7 @@ func describeWrite(w *Write) string {
 			parts = append(parts, fmt.Sprintf("delete %.64q if its balance is 0", op.Key))
 		} else if op.Op == tlog.OpDelete {
 			parts = append(parts, fmt.Sprintf("delete %.64q", op.Key))
-		} else if op.InBook != nil && op.InBook.Change != nil {
+		} else if op.ChangesTerms() {
 			parts = append(parts, fmt.Sprintf("change the terms of %.64q", op.Key))
 		} else if op.Add != nil {
 			parts = append(parts, fmt.Sprintf("add %v to %.64q", op.Add.Amount, op.Key))

@@ -79,8 +79,8 @@ func (w *Write) validate() (size int, err error) {
 		if op.Add != nil {
 			size += 3 * maxIntegerBytes
 		}
-		if op.InBook != nil {
-			size += maxInBookBytes
+		if op.keepsTerms() {
+			size += maxPrefixBytes
 		}
 		for _, c := range op.Conditions {
 			size += c.maxBytes()
@@ -123,8 +123,8 @@ func (w *Write) append(b []byte) []byte {
 }
 
 func appendOp(b []byte, op *Op) []byte {
-	if op.InBook != nil {
-		b = op.InBook.append(b)
+	if op.keepsTerms() {
+		b = op.Add.InBook.appendPrefix(b)
 	}
 
 	switch {

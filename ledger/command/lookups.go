@@ -123,7 +123,7 @@ func (f *Lookups) append(b []byte, ops []Op) []byte {
 func (op *Op) appendBalance(dst []byte, b Balance) []byte {
 	b = op.restrict(b)
 	dst = b.Append(dst)
-	if op.InBook != nil {
+	if op.keepsTerms() {
 		dst = appendTerms(dst, b.Terms)
 	}
 	return dst
@@ -151,7 +151,7 @@ func decodeLookups(d *wire.Decoder, w *Write) (f Lookups) {
 		}
 
 		balance := decodeBalance(d)
-		if op.InBook != nil {
+		if op.keepsTerms() {
 			balance.Terms = decodeTerms(d)
 		}
 		f.Balances = append(f.Balances, balance)

@@ -25,7 +25,7 @@ const (
 	MaxIdempotencyBytes = 64
 	MaxChecks           = MaxBatchOps
 
-	maxConditions    = 2   // per op
+	maxConditions    = 2   // per op, besides an assumption
 	MaxConditionSeqs = 256 // entity tags per condition
 )
 
@@ -142,8 +142,7 @@ type Op struct {
 	// Plaintext is the value before the node encrypted it. It is read only for the fields that an
 	// index has in clear, and is never encoded. It is a pointer to keep a large batch small.
 	Plaintext *[]byte
-	Add       *Add    // see SetAdd
-	InBook    *InBook // the node sets it
+	Add       *Add // see SetAdd
 }
 
 // IsPut reports whether the op is a put.
@@ -180,7 +179,36 @@ const (
 	// IfUnchanged holds when the key has no version or tombstone at or after the single seq in
 	// Seqs.
 	IfUnchanged ConditionKind = 3
+	// assumesUnchanged is like IfUnchanged, but makes the write stale instead of rejecting it. Only an op's
+	// first condition can have it.
+	assumesUnchanged ConditionKind = 4
 )
+
+// AssumeUnchanged makes the write stale if the op's key has a version at or after a seq.
+func (op *Op) AssumeUnchanged(since uint64) {
+	op.Conditions = append([]Condition{{Kind: assumesUnchanged, Seqs: []uint64{since}}}, op.Conditions...)
+}
+
+func (op *Op) hasAssumption() bool {
+	if len(op.Conditions) == 0 {
+		return false
+	}
+	first := &op.Conditions[0]
+	return first.Kind == assumesUnchanged && !first.Any && len(first.Seqs) == 1
+}
+
+// IsOutdatedBy reports whether the newest version of the op's key contradicts AssumeUnchanged.
+func (op *Op) IsOutdatedBy(newest Lookup) bool {
+	return op.hasAssumption() && newest.Exists && newest.Seq >= op.Conditions[0].Seqs[0]
+}
+
+// OwnConditions returns the op's conditions without that of AssumeUnchanged.
+func (op *Op) OwnConditions() []Condition {
+	if op.hasAssumption() {
+		return op.Conditions[1:]
+	}
+	return op.Conditions
+}
 
 // DependsOnKey reports whether the op's outcome depends on the newest version of its key.
 func (op *Op) DependsOnKey() bool {
@@ -212,17 +240,17 @@ func (op *Op) validate() error {
 	case op.Subject != "":
 		// Subject is not encoded, so the plaintext would enter the log, where no erasure can reach it.
 		return errors.New("a value with a subject must be encrypted first")
-	case len(op.Conditions) > maxConditions:
+	case len(op.OwnConditions()) > maxConditions:
 		return fmt.Errorf("an op must have at most %d conditions", maxConditions)
 	}
 
-	for i := range op.Conditions {
-		if err := op.Conditions[i].validate(); err != nil {
+	for _, c := range op.OwnConditions() {
+		if err := c.validate(); err != nil {
 			return err
 		}
 	}
-	if op.InBook != nil {
-		return op.InBook.validate(op)
+	if op.Add != nil {
+		return op.validateTerms()
 	}
 	return nil
 }

@@ -18,6 +18,7 @@ import (
 type submitter struct {
 	ledger     *ledger.Ledger
 	rebuilding *atomic.Bool
+	level      *committedLevel
 	lifecycle  *lifecycle
 	clock      *clusterClock
 	health     *health

@@ -71,7 +71,7 @@ func (n *Node) createComponents() {
 	// Client requests.
 	n.queue = &proposalQueue{opts: &n.opts, raft: n.raft}
 	n.submitter = &submitter{
-		ledger: n.ledger, rebuilding: &n.rebuilding, lifecycle: n.lifecycle, clock: n.clock,
+		ledger: n.ledger, rebuilding: &n.rebuilding, level: &n.level, lifecycle: n.lifecycle, clock: n.clock,
 		health: n.health, queue: n.queue, inbox: n.inbox, barrier: n.Barrier,
 		planner: &writeplan.Planner{Ledger: n.ledger, Keys: n.subjects, Clock: planClock{n.clock}, PausesHolds: n.pausesHolds},
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/base/timeline"
 	"github.com/scribe-ledger/scribe/internal/cluster/writeplan"
+	"github.com/scribe-ledger/scribe/internal/payments/terms"
 	"github.com/scribe-ledger/scribe/internal/storage/index"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/command"
@@ -304,6 +305,13 @@ func (s *submitter) prepareCommand(ctx context.Context, cmd *ledger.Command, ind
 	if s.rebuilding.Load() {
 		return nil, &nodeapi.Unavailable{Reason: nodeapi.NotReady,
 			Detail: "this node is being rebuilt from the other members"}
+	}
+	if s.level.hasReached(terms.Level) {
+		for i := range cmd.Ops {
+			if add := cmd.Ops[i].Add; add != nil {
+				add.KeepsTerms = true
+			}
+		}
 	}
 	if cmd.CommitsAdds && command.HasAdd(cmd.Ops) {
 		// This follows the encryption, whose request hash covers the content types.

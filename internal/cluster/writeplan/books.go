@@ -1,12 +1,10 @@
 package writeplan
 
 import (
-	"cmp"
 	"errors"
 	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/payments/accounts"
-	"github.com/scribe-ledger/scribe/internal/payments/integer"
 	"github.com/scribe-ledger/scribe/internal/payments/terms"
 	"github.com/scribe-ledger/scribe/internal/payments/transfer"
 	"github.com/scribe-ledger/scribe/internal/security/access"
@@ -78,7 +76,7 @@ func (p *Plan) concernsBooks(cmd *ledger.Command) bool {
 	for i := range cmd.Ops {
 		op := &cmd.Ops[i]
 		isInBook := hasBooks && p.books.Find(string(op.Key)) != nil
-		if isInBook || op.InBook != nil || accounts.ParseHoldRecord(op.ContentType, op.Value) != nil {
+		if isInBook || op.ChangesTerms() || accounts.ParseHoldRecord(op.ContentType, op.Value) != nil {
 			return true
 		}
 	}
@@ -100,8 +98,8 @@ func toRuleOp(op *ledger.WriteOp) accounts.Op {
 	if op.Add.HasMax {
 		out.Add.Max = op.Add.Max.String()
 	}
-	if op.InBook != nil {
-		out.Change = op.InBook.Change
+	if op.ChangesTerms() {
+		out.Change = op.Add.InBook.Change
 	}
 	return out
 }
@@ -200,19 +198,18 @@ func (p *Plan) Govern() {
 	}
 }
 
-// addDemand changes cmd, which must have its own ops. An op's demand Unchanged follows its other demands.
+// addDemand changes cmd, which must have its own ops.
 func (p *Plan) addDemand(cmd *ledger.Command, d accounts.Demand) {
 	op := &cmd.Ops[d.OpIndex]
 	switch d.Kind {
 	case accounts.ZeroBalance:
 		op.OnlyZeroBalance = true
 	case accounts.WithinLimits:
-		op.InBook = &command.InBook{Limits: d.Limits, Change: d.Change}
-		op.ContentType, _ = integer.CutParameters(op.ContentType) // Applying the add appends the current terms.
+		op.Add = new(*op.Add)
+		op.Add.KeepsTerms, op.Add.InBook = true, &command.InBook{Limits: d.Limits, Change: d.Change}
 		cmd.CommitsAdds = true
 	case accounts.Unchanged:
-		op.InBook = cmp.Or(op.InBook, new(command.InBook))
-		op.InBook.UnchangedSince = p.size
+		op.AssumeUnchanged(p.size)
 	case accounts.MarkedRestored:
 		op.Value = transfer.MarkRestored(op.Value)
 	default:

@@ -9,8 +9,7 @@
 // # Invariants
 //
 //   - In a book that the node decides, every add gets the book's limits, which applying it enforces together
-//     with the account's terms. Any other add would erase those terms. Other books only demand that a
-//     transfer states the bounds.
+//     with the account's terms. Other books only demand that a transfer states the bounds.
 //   - An account has one unit for as long as its book exists.
 //   - An account's key with transfer.HeldSuffix holds the sum of that account's open holds.
 //   - An open hold can always be voided: its closing's key is free, and no bound applies to the refund.

@@ -46,9 +46,12 @@ type Request struct {
 	Book
 	// PartialPrefix confirms the prefixes of the new lines; see Book.CheckNewLines.
 	PartialPrefix bool `json:"partial_prefix"`
-	// BaseVersion is the Book.Version of the rules that the admin has edited, or "".
-	BaseVersion string `json:"version"`
+	// BaseVersion is the Book.Version of the rules that the admin has edited, or nil.
+	Base *string `json:"version"`
 }
+
+// BaseVersion returns the version that r is based on, or "".
+func (r *Request) BaseVersion() string { return *cmp.Or(r.Base, new("")) }
 
 // Complete returns a copy of the book in a request. The fields that it omits keep their values in the earlier
 // version, which may be nil, so that a client which does not know a field cannot remove it.
@@ -72,6 +75,11 @@ func ParseRequest(text []byte) (*Request, error) {
 	r := new(Request)
 	if err := decode(text, r); err != nil {
 		return nil, err
+	}
+
+	// A script that has lost the version would otherwise overwrite the rules.
+	if r.Base != nil && *r.Base == "" {
+		return nil, Violate(RuleDocument, r.Records, `"version" is empty; omit it to replace any version`)
 	}
 	return r, nil
 }

@@ -60,7 +60,8 @@ func (s *Survey) Visit(op *Op) error {
 	case !own.IsZero() && !s.Book.IsDecidedByNode():
 		return Violate(RuleOpeningState, op.Key, `this account has terms, which only a book with "decided_by":%q keeps`, DecidedByNode)
 	case isHeld && balance != (integer.Int{}):
-		return Violate(RuleOpeningState, op.Key, "keys that end in %s are for holds, and must start at 0; move this balance",
+		return Violate(RuleOpeningState, op.Key, "keys that end in %s are for holds, and must start at 0; move this balance, "+
+			"or end the holds before you export their accounts",
 			transfer.HeldSuffix)
 	}
 

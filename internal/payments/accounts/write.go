@@ -197,7 +197,8 @@ func (c *writeCheck) checkLoneAdd(b *Book, i int) (*Violation, error) {
 	return nil, nil
 }
 
-// readAccount returns the account of op i and its held amount, and demands that they stay as they are.
+// readAccount returns the account of op i and its held amount, and demands that they stay as they are. Every
+// step of a hold adds to its account, so one demand covers both.
 func (c *writeCheck) readAccount(i int) (account Balance, held integer.Int, _ error) {
 	c.demand(i, Unchanged)
 

@@ -129,7 +129,7 @@ var layers = []map[string]string{
 		"internal/server/request":      "access command erasure integer jsonfilter listwire opfield tlog",
 		"internal/storage/keybackup":   "archive erasure manifest objstore subject vfs",
 		"internal/storage/objopen":     "config folder objstore reload s3store vfs",
-		"ledger": `access accounts checklist command condition erasure hashindex index integer keyfilter keyindex manifest memtable merkle
+		"ledger": `access accounts checklist command condition erasure hashindex index keyfilter keyindex manifest memtable merkle
 			metricset quota segfile sign sstable stateproof system tally terms thintail threshold timeline tlog transfer vfs`,
 		"internal/server/tracing": "certs config dial timeline",
 		"ledger/nodeapi":          "client condition identity merkle objstore",
@@ -142,7 +142,7 @@ var layers = []map[string]string{
 		"internal/cluster/failover":   "access condition dial humanize identity ledger merkle metricset nodeapi objstore raft vfs",
 		"internal/cluster/membership": "humanize identity nodeapi raft wire",
 		"internal/cluster/bookplan":   "access accounts erasure ledger stateproof tlog",
-		"internal/cluster/writeplan":  "access accounts command erasure index integer ledger merkle nodeapi subject terms tlog transfer wire",
+		"internal/cluster/writeplan":  "access accounts command erasure index ledger merkle nodeapi subject terms tlog transfer wire",
 		"internal/security/signer": `clock command condition cosig identity ledger merkle metricset nodeapi
 			plaintext raft sign subject timeline tlog vfs wire`,
 		"internal/server/feed": "access index ledger",

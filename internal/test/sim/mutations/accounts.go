@@ -15,13 +15,14 @@ func accountMutations() []Mutation {
 	)
 	return []Mutation{
 		mutation("bounds-of-the-rules-ignored", "applying an add ignores the bounds of its book",
-			Edit{File: add, Old: "add.Limits = op.InBook.Limits", New: "add.IsForced, add.IsExempt = op.InBook.IsForced, op.InBook.IsExempt"}, audited, regional),
+			Edit{File: add, Old: "add.Limits = op.Add.InBook.Limits",
+				New: "add.IsForced, add.IsExempt = op.Add.InBook.IsForced, op.Add.InBook.IsExempt"}, audited, regional),
 		mutation("frozen-account-pays", "applying an add ignores its account's state",
 			Edit{File: add, Old: "add.Decide(b.Value, b.Terms)", New: "add.Decide(b.Value, terms.Terms{Bounds: b.Terms.Bounds})"}, audited, regional),
 		mutation("own-bounds-ignored", "applying an add ignores its account's own bounds",
 			Edit{File: add, Old: "add.Decide(b.Value, b.Terms)", New: "add.Decide(b.Value, terms.Terms{State: b.Terms.State})"}, audited, regional),
 		mutation("payment-erases-terms", "the add of a transfer does not copy its account's terms",
-			Edit{File: add, In: "func (op *Op) Resolve(", Old: "if !b.Terms.IsZero() {", New: "if op.InBook != nil && op.InBook.Change != nil {"}, audited, regional),
+			Edit{File: add, In: "func (op *Op) Resolve(", Old: "if op.Add.KeepsTerms {", New: "if op.ChangesTerms() {"}, audited, regional),
 		mutation("decline-states-another-balance", "a decline has a balance that its account did not have",
 			Edit{File: "ledger/write_transfers.go", Old: "failed.Balance.Value, refusal", New: "op.Add.Amount, refusal"}, audited, regional),
 		mutation("batch-stores-a-decline", "any writer can store a record in a book that the node decides",
