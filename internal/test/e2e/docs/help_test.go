@@ -96,10 +96,12 @@ func prepare(s *e2e.Sample, command string) {
 		openBook   = writeRules + "; scribe put wallets/ann 100; scribe accounts set rules.json"
 	)
 	switch strings.TrimPrefix(command, "scribe ") {
-	case "accounts", "accounts set":
+	case "accounts set":
 		s.MustRun(writeRules)
-	case "accounts show", "accounts drop", "holds", "holds reserve":
+	case "accounts", "accounts show", "accounts drop", "accounts limit", "accounts freeze", "accounts unfreeze", "holds", "holds reserve":
 		s.MustRun(openBook)
+	case "accounts close":
+		s.MustRun(openBook + "; scribe pay transfers/payout wallets/ann wallets/bank 100")
 	case "holds capture", "holds void", "holds expire":
 		s.MustRun(openBook + "; scribe holds reserve transfers/7 wallets/ann 50 --for 1s")
 		s.MustRun("sleep 2") // The hold's deadline and the node's Date header both count whole seconds.
