@@ -30,7 +30,7 @@ type edit func(body string) string
 
 func replacing(pairs ...string) *edit { return new(edit(strings.NewReplacer(pairs...).Replace)) }
 
-// apply returns the edited body, which must keep its length. e may be nil.
+// apply returns the edited body, which must keep the length of a response. e may be nil.
 func (e *edit) apply(body io.ReadCloser) io.ReadCloser {
 	if e == nil || body == nil {
 		return body
@@ -50,7 +50,9 @@ func startProxy(t *testing.T, node *e2e.Process) *proxy {
 			if edit := p.editQuery.Load(); edit != nil {
 				r.Out.URL.RawQuery = (*edit)(r.Out.URL.RawQuery)
 			}
-			r.Out.Body = p.editRequest.Load().apply(r.Out.Body)
+			if edit := p.editRequest.Load(); edit != nil && r.Out.Body != nil {
+				r.Out.Body, r.Out.ContentLength = edit.apply(r.Out.Body), -1
+			}
 		},
 		ModifyResponse: func(r *http.Response) error {
 			r.Body = p.editResponse.Load().apply(r.Body)
