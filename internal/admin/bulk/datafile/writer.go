@@ -178,24 +178,6 @@ func (w *Writer) writePreamble() {
 	}
 }
 
-// WriteTable writes the rows that fill adds as CSV, TSV or a workbook, with formulas escaped as in an export.
-func WriteTable(out io.Writer, o WriteOptions, fill func(addRow func(cells []string) error) error) error {
-	w := NewWriter(out, o)
-	defer w.Discard()
-	if o.BOM {
-		w.out.WriteString(byteOrderMark)
-	}
-
-	addRow := w.writeRow
-	if o.Format == XLSX {
-		addRow = w.book.AddRow
-	}
-	if err := fill(addRow); err != nil {
-		return err
-	}
-	return w.Close()
-}
-
 // Discard removes any temporary file of an unfinished Writer. It may also be called after Close.
 func (w *Writer) Discard() { w.book.Close() }
 

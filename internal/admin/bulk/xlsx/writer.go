@@ -16,41 +16,111 @@ const MaxRows = excelize.TotalRows
 // textFormatID is the built-in format "@", with which a cell stays text when it is edited.
 const textFormatID = 49
 
-// Writer builds a workbook with one sheet, all of whose cells are text. The zero value has an empty
-// sheet. The caller must call Close. After an error, it must call no other method.
+const (
+	// maxExactDigits is the number of digits that a spreadsheet keeps of a number.
+	maxExactDigits = 15
+	// maxShownDecimals is the number of decimal places that a number format can have.
+	maxShownDecimals = 30
+)
+
+// Writer builds a workbook with one sheet. The zero value has an empty sheet. The caller must call
+// Close. After an error, it must call no other method.
 type Writer struct {
-	file   *excelize.File
-	stream *excelize.StreamWriter
-	style  int
-	rows   int
+	// ColumnWidth, if set, is the width in characters of each column of the first row. A spreadsheet
+	// shows ### for a number that is wider than its column.
+	ColumnWidth float64
+
+	file         *excelize.File
+	stream       *excelize.StreamWriter
+	textStyle    int
+	numberStyles map[int]int // by the number of decimal places
+	rows         int
 }
 
 func (w *Writer) start() (err error) {
-	if w.file == nil {
-		w.file = excelize.NewFile()
-		if w.style, err = w.file.NewStyle(&excelize.Style{NumFmt: textFormatID}); err == nil {
-			w.stream, err = w.file.NewStreamWriter(sheetName)
-		}
+	if w.file != nil {
+		return nil
 	}
+	w.file, w.numberStyles = excelize.NewFile(), make(map[int]int)
+	w.textStyle, err = w.file.NewStyle(&excelize.Style{NumFmt: textFormatID})
+	if err != nil {
+		return err
+	}
+	w.stream, err = w.file.NewStreamWriter(sheetName)
 	return err
 }
 
-// AddRow appends a row. It fails if a cell cannot hold its text exactly.
-func (w *Writer) AddRow(cells []string) error {
+// AddRow appends a row of text. It fails if a cell cannot hold its text exactly.
+func (w *Writer) AddRow(texts []string) error {
+	cells := make([]Cell, len(texts))
+	for i, text := range texts {
+		cells[i].Text = text
+	}
+	return w.AddCells(cells)
+}
+
+// A Cell is a value to write.
+type Cell struct {
+	Text string
+	// IsDecimal indicates that Text has a form such as -12.50. It is stored as a number with those decimal
+	// places, unless a spreadsheet would round it.
+	IsDecimal bool
+}
+
+// AddCells is like AddRow for a row that can have numbers.
+func (w *Writer) AddCells(cells []Cell) error {
 	if err := w.start(); err != nil {
 		return err
 	}
-	values := make([]any, len(cells))
-	for i, text := range cells {
-		if err := checkCell(text); err != nil {
-			return fmt.Errorf("column %d %w", i+1, err)
+	if w.rows == 0 && w.ColumnWidth > 0 {
+		if err := w.stream.SetColWidth(1, len(cells), w.ColumnWidth); err != nil {
+			return err
 		}
-		if text != "" {
-			values[i] = excelize.Cell{StyleID: w.style, Value: protectEscapes(text)}
+	}
+
+	values := make([]any, len(cells))
+	for i, cell := range cells {
+		var err error
+		values[i], err = w.convertCell(cell)
+		if err != nil {
+			return fmt.Errorf("column %d %w", i+1, err)
 		}
 	}
 	w.rows++
 	return w.stream.SetRow("A"+strconv.Itoa(w.rows), values)
+}
+
+// convertCell returns the value that Excelize writes for a cell.
+func (w *Writer) convertCell(cell Cell) (any, error) {
+	if cell.Text == "" {
+		return nil, nil
+	}
+	if cell.IsDecimal {
+		whole, fraction, _ := strings.Cut(cell.Text, ".")
+		if digits := strings.TrimLeft(whole+fraction, "-0"); len(digits) <= maxExactDigits {
+			return w.convertNumber(cell.Text, len(fraction))
+		}
+	}
+	return excelize.Cell{StyleID: w.textStyle, Value: protectEscapes(cell.Text)}, checkCell(cell.Text)
+}
+
+func (w *Writer) convertNumber(text string, decimals int) (any, error) {
+	number, err := strconv.ParseFloat(text, 64)
+	if err != nil {
+		return nil, fmt.Errorf("is no number: %w", err)
+	}
+	if decimals > maxShownDecimals {
+		return number, nil // The default format shows an exponent.
+	}
+
+	if _, hasStyle := w.numberStyles[decimals]; !hasStyle {
+		format := strconv.FormatFloat(0, 'f', decimals, 64)
+		w.numberStyles[decimals], err = w.file.NewStyle(&excelize.Style{CustomNumFmt: &format})
+		if err != nil {
+			return nil, fmt.Errorf("has no number format: %w", err)
+		}
+	}
+	return excelize.Cell{StyleID: w.numberStyles[decimals], Value: number}, nil
 }
 
 // checkCell rejects text that Excelize would truncate or alter.
