@@ -136,6 +136,7 @@ func answerCall(r *stateproof.AnswerRequest, consistency Consistency) *call {
 	var q query
 	consistency.addTo(&q)
 	q.addFlag("values", r.IncludedValues)
+	q.addFlag("reservations", r.Reservations)
 	q.addFlag("ledger_tree", r.InLedgerTree)
 	return &call{method: http.MethodPost, target: "/v1/proof/answer" + q.String(), body: r.Append(nil),
 		limit: maxProofPageBytes, header: map[string]string{"Content-Type": stateproof.AnswerMediaType},

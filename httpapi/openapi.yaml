@@ -763,6 +763,7 @@ paths:
         - $ref: '#/components/parameters/max_staleness'
         - $ref: '#/components/parameters/If-Position'
         - $ref: '#/components/parameters/values'
+        - {name: reservations, in: query, schema: {type: boolean}, description: With values add the reservation of each included capture without data.}
         - {name: ledger_tree, in: query, schema: {type: boolean}, description: Prove the included entries in the ledger tree and omit their values.}
       requestBody:
         required: true

@@ -42,6 +42,15 @@ func (h proofHandler) proveAnswer(c *call) error {
 	if r.InLedgerTree && (r.IncludedValues || r.Question != nil) {
 		return badRequest("ledger_tree cannot be combined with values or a question")
 	}
+	r.Reservations, err = params.getBool("reservations")
+	if err != nil {
+		return err
+	}
+	isOfStatement := r.IncludedValues && r.Question == nil
+	if r.Reservations && !isOfStatement {
+		return badRequest("reservations requires values, and cannot be combined with a question")
+	}
+	c.subjects.isOptional = isOfStatement
 	if h.backend.Extracts == nil && (r.IncludedValues || r.InLedgerTree) { // A client would retry after cannot_sign.
 		return proofUnavailable("this server does not support it")
 	}
@@ -111,6 +120,11 @@ func (h proofHandler) sendAnswer(c *call, opts prove.AnswerOptions, began time.T
 	if errors.Is(err, errIndexChanged) {
 		c.turn.end()
 		return h.sendAnswer(c, opts, began, covered)
+	} else if opts.Reservations && !opts.AvoidsColdReservations && isArchiveDown(err) {
+		// A reservation only describes a line, which may itself be on the local disk.
+		c.turn.end()
+		opts.AvoidsColdReservations = true
+		return h.sendAnswer(c, opts, began, covered)
 	} else if err != nil {
 		return err
 	}
@@ -131,6 +145,10 @@ func (h proofHandler) sendAnswer(c *call, opts prove.AnswerOptions, began time.T
 		facts.addTo(c)
 	}
 	return c.sendProof(stateproof.AnswerMediaType, a.Append)
+}
+
+func isArchiveDown(err error) bool {
+	return err != nil && problemOf(err, false, false).code == codeCold
 }
 
 // checkQuestion returns the error of a plain read for a key or an index that the caller cannot ask about.

@@ -239,19 +239,27 @@ func (c *call) sendProof(mediaType string, appendTo func([]byte) []byte) error {
 }
 
 // provenValues returns the values of puts, except those that are erased, whose key is missing, or
-// that are withheld or that the caller may not decrypt.
+// that are withheld or that the caller may not decrypt. See also decrypter.isOptional.
 func (d *decrypter) provenValues(puts []ledger.Entry) ([]stateproof.Value, error) {
 	values := make([]stateproof.Value, 0, len(puts))
+	isStoreDown := false
 	for i := range puts {
 		e := &puts[i]
 		if !d.applies(e) {
 			values = append(values, stateproof.Value{Seq: e.Seq, Data: e.Value})
 			continue
 		}
-		if d.hasMissed {
+		if isStoreDown && !d.isKeyHeld(e) {
+			continue // Each value would wait for the store again.
+		}
+		if d.hasMissed && !isStoreDown {
 			d.readAheadOf(puts[i:])
 		}
 		v, err := d.decrypt(e)
+		if d.isOptional && isKeyStoreDown(err) {
+			isStoreDown = true
+			continue
+		}
 		if errors.Is(err, errMayNotDecrypt) || errors.Is(err, subject.ErrWithheld) {
 			// Several reads can share this proof. Only the one that needs the value must fail, and
 			// it does when it requests the value.

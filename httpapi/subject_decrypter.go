@@ -1,17 +1,20 @@
 package httpapi
 
 import (
+	"context"
 	"encoding/base64"
 	"encoding/hex"
 	"errors"
 	"fmt"
 	"net/http"
+	"time"
 
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
 	"github.com/scribe-ledger/scribe/internal/server/feed"
 	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
 	"github.com/scribe-ledger/scribe/ledger"
+	"github.com/scribe-ledger/scribe/ledger/nodeapi"
 	"github.com/scribe-ledger/scribe/merkle"
 )
 
@@ -20,6 +23,9 @@ const (
 	minReadAhead = 16
 	maxReadAhead = 512
 )
+
+// optionalKeyTimeout limits a wait for the key store if the response can omit the values.
+const optionalKeyTimeout = 3 * time.Second
 
 // A protectedValue is what a response can show of a value that has a subject.
 type protectedValue struct {
@@ -89,6 +95,9 @@ type decrypter struct {
 	reads    EntryReader
 	keys     subjectKeySource
 	asStored bool // the request has stored=1
+	// isOptional indicates that a proof is useful without its plaintexts, as that of a statement's batches is.
+	// It then waits only briefly for the key store, and omits the values that an outage makes unreadable.
+	isOptional bool
 
 	reader    subject.Reader
 	hasReader bool
@@ -182,7 +191,7 @@ func (d *decrypter) open(e *ledger.Entry, envelope *erasure.Envelope) (subject.P
 	if key := d.reader.Held(d.req.clientContext(), envelope.Key); key != nil {
 		return key.Decrypt(e.Key, envelope, e.Value)
 	}
-	wait, cancel := d.req.waitContext()
+	wait, cancel := d.keyStoreContext()
 	defer cancel()
 	wasMissing := d.reader.KnowsMissing(envelope.Key)
 	plaintext, err := d.reader.Decrypt(wait, e.Key, envelope, e.Value)
@@ -190,10 +199,29 @@ func (d *decrypter) open(e *ledger.Entry, envelope *erasure.Envelope) (subject.P
 	return plaintext, err
 }
 
+func (d *decrypter) keyStoreContext() (context.Context, context.CancelFunc) {
+	if d.isOptional {
+		d.req.beginWait()
+		return context.WithTimeout(d.req.withOrigin(d.req.Context()), min(optionalKeyTimeout, d.req.opt.RequestTimeout))
+	}
+	return d.req.waitContext()
+}
+
+// isKeyHeld reports whether e can be decrypted without the key store.
+func (d *decrypter) isKeyHeld(e *ledger.Entry) bool {
+	envelope, _ := erasure.ParseEnvelope(e.ContentType)
+	return d.hasReader && d.reader.Held(d.req.clientContext(), envelope.Key) != nil
+}
+
+// isKeyStoreDown reports whether an error of decrypt concerns the key store, and not one value.
+func isKeyStoreDown(err error) bool {
+	return errors.As(err, new(*subject.StoreError)) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, nodeapi.ErrNoErasure)
+}
+
 // prefetch reads keys concurrently. It leaves errors to decrypt.
 func (d *decrypter) prefetch(ids []erasure.KeyID) {
 	if len(ids) > 0 && d.openReader() == nil {
-		wait, cancel := d.req.waitContext()
+		wait, cancel := d.keyStoreContext()
 		defer cancel()
 		d.reader.Prefetch(wait, ids)
 	}

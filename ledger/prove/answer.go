@@ -27,6 +27,8 @@ type AnswerOptions struct {
 	Progress func(EvidenceSize) error // as in StateProofOptions
 	// IsOverdue, if set, reports whether a request with InLedgerTree should omit its remaining entries.
 	IsOverdue func() bool
+	// AvoidsColdReservations omits the reservations that would be read from the object store.
+	AvoidsColdReservations bool
 }
 
 // An Answer is the proof of some entries, and the statement that they answer a question. Unless the answer
@@ -62,7 +64,8 @@ type answerProver struct {
 	prover  *Prover
 	ledger  *ledger.ReadHandle
 	view    ledger.View
-	records [][]byte // the canonical records to prove, in any order
+	records [][]byte           // the canonical records to prove, in any order
+	holds   []stateproof.KeyAt // those whose reservations follow the included entries
 	size    EvidenceSize
 }
 

@@ -19,7 +19,10 @@ import (
 func (b *answerProver) read() error {
 	q, size := b.Question, b.Proof.Size
 	b.records = make([][]byte, 0, min(stateproof.CountSeqs(b.Included), stateproof.MaxLimit))
-	if err := b.readIncluded(); err != nil || q == nil {
+	if err := b.readIncluded(); err != nil {
+		return err
+	}
+	if err := b.readReservations(); err != nil || q == nil {
 		return err
 	}
 	if q.Snapshot {
@@ -90,6 +93,9 @@ func (b *answerProver) readIncluded() (err error) {
 		}
 		if err := b.include(e); err != nil {
 			return err
+		}
+		if b.isVisible(e) {
+			b.noteCapture(e)
 		}
 		if b.InLedgerTree && b.IsOverdue != nil && b.IsOverdue() {
 			return nil
@@ -205,27 +211,12 @@ func (b *answerProver) findErasure(e *ledger.Entry) (*ledger.Entry, error) {
 	return found, nil
 }
 
-// readKeys looks the keys up, and overlaps the lookups that need the object store.
 func (b *answerProver) readKeys() error {
 	n := len(b.Question.Keys)
 	b.records, b.Statement.Leaves = slices.Grow(b.records, n), make([]merkle.Hash, 0, n)
 	for keys := range slices.Chunk(b.Question.Keys, stateproof.MaxKeys) {
-		found := make([]*ledger.Entry, len(keys))
-		lookUp := func(i int, avoidsStore bool) (err error) {
-			if size := min(b.Proof.Size, cmp.Or(keys[i].Before, b.Proof.Size)); size > 0 {
-				found[i], err = b.view.Get([]byte(keys[i].Key), size-1, avoidsStore)
-			}
-			return err
-		}
-		var cold []int
-		for i := range keys {
-			if err := lookUp(i, true); err == sstable.ErrNotCached {
-				cold = append(cold, i)
-			} else if err != nil {
-				return err
-			}
-		}
-		if err := b.ledger.ForEach(len(cold), len(cold) > 1, func(i int) error { return lookUp(cold[i], false) }); err != nil {
+		found, err := b.lookUpKeys(keys)
+		if err != nil {
 			return err
 		}
 		for _, e := range found {
@@ -237,6 +228,34 @@ func (b *answerProver) readKeys() error {
 		}
 	}
 	return nil
+}
+
+// lookUpKeys returns the version of each key, or nil. It overlaps the lookups that need the object store.
+func (b *answerProver) lookUpKeys(keys []stateproof.KeyAt) ([]*ledger.Entry, error) {
+	found := make([]*ledger.Entry, len(keys))
+	var cold []int
+	for i, k := range keys {
+		e, err := b.lookUpKey(k, true)
+		if err == sstable.ErrNotCached {
+			cold = append(cold, i)
+		} else if err != nil {
+			return nil, err
+		}
+		found[i] = e
+	}
+	err := b.ledger.ForEach(len(cold), len(cold) > 1, func(i int) (err error) {
+		found[cold[i]], err = b.lookUpKey(keys[cold[i]], false)
+		return err
+	})
+	return found, err
+}
+
+func (b *answerProver) lookUpKey(k stateproof.KeyAt, avoidsStore bool) (*ledger.Entry, error) {
+	size := min(b.Proof.Size, cmp.Or(k.Before, b.Proof.Size))
+	if size == 0 {
+		return nil, nil
+	}
+	return b.view.Get([]byte(k.Key), size-1, avoidsStore)
 }
 
 func (b *answerProver) readHistory() error {

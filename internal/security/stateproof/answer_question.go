@@ -138,6 +138,9 @@ type AnswerRequest struct {
 	// IncludedValues asks for the value of each included entry, or else for the proof of its erasure.
 	// It is the query parameter "values", and not part of the encoding.
 	IncludedValues bool
+	// Reservations asks also for the reservation of each included capture without data. It needs
+	// IncludedValues, and is the query parameter "reservations".
+	Reservations bool
 	// InLedgerTree asks for proofs of the included entries in the ledger tree, without values. The
 	// response may cover only the leading ones. It is the query parameter "ledger_tree".
 	InLedgerTree bool

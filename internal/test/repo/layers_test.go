@@ -146,7 +146,7 @@ var layers = []map[string]string{
 		"internal/security/signer": `clock command condition cosig identity ledger merkle metricset nodeapi
 			plaintext raft sign subject timeline tlog vfs wire`,
 		"internal/server/feed": "access index ledger",
-		"ledger/prove":         "erasure index ledger merkle sign sstable stateproof system threshold tlog",
+		"ledger/prove":         "erasure index integer ledger merkle sign sstable stateproof system threshold tlog transfer",
 		"tier": `archive condition humanize keyindex ledger manifest merkle metricset nodeapi
 			objstore ownership quota raft segfile sstable threshold tlog vfs wire`,
 	},
