@@ -3,9 +3,11 @@ package client
 import (
 	"context"
 	"net/http"
+
+	"github.com/scribe-ledger/scribe/internal/payments/accounts"
 )
 
-const accountsPath = "/v1/accounts"
+const accountsPath, unitsPath = "/v1/accounts", "/v1/units/"
 
 // AccountRules declare a book: the prefix of its transfer records, and its accounts with their units and
 // bounds. The ledger then accepts a change of those keys only as a transfer that sums to 0 in each unit and
@@ -36,6 +38,9 @@ type AccountLine struct {
 	Prefix string `json:"prefix"`
 	Suffix string `json:"suffix,omitempty"`
 	Unit   string `json:"unit,omitempty"`
+	// Scale is the number of decimal places with which the amounts of Unit are printed, in the whole book. Once
+	// it is set, it never changes, and nil keeps it.
+	Scale *int `json:"scale,omitempty"`
 	// Min and Max are decimal integers, or "none" to lift the bound of a less specific line.
 	Min string `json:"min,omitempty"`
 	Max string `json:"max,omitempty"`
@@ -76,6 +81,26 @@ type BookList struct {
 func (c *Client) Books(ctx context.Context) (out BookList, err error) {
 	err = c.doJSON(ctx, &call{method: http.MethodGet, target: accountsPath}, &out)
 	return out, err
+}
+
+// A Unit says how to print the amounts of an account. It is the server's claim, and affects no amount in a call.
+type Unit struct {
+	Name  string `json:"unit,omitempty"`  // empty if no book gives the key a unit
+	Scale *int   `json:"scale,omitempty"` // see [AccountLine]; nil if the unit has none
+}
+
+// Unit returns the unit of an account, which need not exist. The access key must be able to read that account,
+// but not the rules of its book.
+func (c *Client) Unit(ctx context.Context, key string) (out Unit, err error) {
+	if err := c.doJSON(ctx, &call{method: http.MethodGet, target: keyPath(unitsPath, key)}, &out); err != nil {
+		return Unit{}, err
+	}
+
+	// Printing an amount takes memory for each decimal place.
+	if out.Scale != nil && (*out.Scale < 0 || *out.Scale > accounts.MaxScale) {
+		return Unit{}, &ProtocolError{Path: unitsPath, Problem: "the scale of a unit is out of range"}
+	}
+	return out, nil
 }
 
 // DropAccountRules ends the rules of the book with a records prefix, and leaves its keys as they are. It

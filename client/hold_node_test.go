@@ -31,10 +31,15 @@ type holdCall struct {
 	Action  string
 	Timeout time.Duration // in seconds
 	Adds    []transfer.Add
+	Step    string
+	transfer.HoldOptions
+	transfer.SweepRequest
 }
 
-func loadHoldVectors(t *testing.T, name string) (v holdVectors) {
-	text, err := os.ReadFile("../sdk/testdata/holds.json")
+func loadHoldVectors(t *testing.T, name string) holdVectors { return loadOrders(t, "holds", name) }
+
+func loadOrders(t *testing.T, file, name string) (v holdVectors) {
+	text, err := os.ReadFile("../sdk/testdata/" + file + ".json")
 	testkit.NoError(t, err)
 	testkit.NoError(t, json.Unmarshal([]byte(strings.ReplaceAll(string(text), "{n}", name)), &v))
 	return v
@@ -52,13 +57,15 @@ func startBook(t *testing.T, o nodetest.ServerOptions) (*nodetest.Server, client
 	return server, client.Options{Verifiers: keys}
 }
 
+// optionalNumber returns nil for an empty text.
+func optionalNumber(text string) *big.Int {
+	n, _ := new(big.Int).SetString(text, 10)
+	return n
+}
+
 func toTransferAdds(recorded []transfer.Add) (adds []client.TransferAdd) {
-	number := func(text string) *big.Int {
-		n, _ := new(big.Int).SetString(text, 10) // An absent bound gives nil.
-		return n
-	}
 	for _, add := range recorded {
-		adds = append(adds, client.TransferAdd{Key: add.Key, Amount: add.Change(), Min: number(add.Min), Max: number(add.Max)})
+		adds = append(adds, client.TransferAdd{Key: add.Key, Amount: add.Change(), Min: optionalNumber(add.Min), Max: optionalNumber(add.Max)})
 	}
 	return adds
 }
@@ -78,8 +85,10 @@ func describeHoldResult(r client.TransferResult, err error) string {
 		return strings.TrimSpace(string(rejection.Code) + " " + rejection.Rule)
 	case err != nil:
 		return err.Error()
-	case r.Outcome == client.TransferDeclined:
-		return "declined:" + string(r.Reason.Code)
+	case r.Reason.Code != "":
+		return fmt.Sprint(r.Outcome, ":", r.Reason.Code)
+	case r.Swept != nil:
+		return fmt.Sprint(r.Outcome, ":", r.Swept)
 	}
 	return string(r.Outcome)
 }
@@ -90,7 +99,15 @@ func (h holdCall) perform(t *testing.T, c *client.Client, key string) (result cl
 	case transfer.Reserve:
 		return c.Reserve(t.Context(), client.Reservation{Key: key, Debit: adds[0], Timeout: h.Timeout * time.Second})
 	case transfer.Capture:
-		return c.Capture(t.Context(), client.Transfer{Key: key, Adds: adds})
+		return c.Capture(t.Context(), client.Transfer{Key: key, Adds: adds, Hold: &client.HoldStep{Step: h.Step, Exceed: h.Exceeds, Force: h.Forces}})
+	case transfer.Increase:
+		if !h.Forces {
+			return c.Increase(t.Context(), key, h.Step, optionalNumber(h.Amount))
+		}
+		step := client.HoldStep{Action: client.HoldIncrease, Step: h.Step, Amount: optionalNumber(h.Amount), Force: true}
+		return c.SubmitTransfer(t.Context(), client.Transfer{Key: key, Hold: &step})
+	case "sweep":
+		return c.SubmitTransfer(t.Context(), client.Transfer{Key: key, Sweep: &client.Sweep{From: h.From, To: h.To, UpTo: optionalNumber(h.UpTo)}})
 	case transfer.Void:
 		return c.Void(t.Context(), key)
 	}
@@ -115,12 +132,16 @@ func (v *holdVectors) readBalances(t *testing.T, c *client.Client) string {
 	return "[" + strings.Join(balances, ",") + "]"
 }
 
-func TestHoldOrdersOnANode(t *testing.T) {
+func TestHoldOrdersOnANode(t *testing.T) { checkOrders(t, "holds") }
+
+func TestSweepOrdersOnANode(t *testing.T) { checkOrders(t, "sweeps") }
+
+func checkOrders(t *testing.T, file string) {
 	synctest.Test(t, func(t *testing.T) {
 		server, verifying := startBook(t, nodetest.ServerOptions{UsesPipes: true})
 		for kind, c := range map[string]*client.Client{"plain": server.Client, "verifying": server.Connect(verifying)} {
-			for i, order := range loadHoldVectors(t, "").Orders {
-				v := loadHoldVectors(t, fmt.Sprint(kind, i))
+			for i, order := range loadOrders(t, file, "").Orders {
+				v := loadOrders(t, file, fmt.Sprint(kind, i))
 				v.open(t, c)
 
 				for n, step := range order {

@@ -17,16 +17,26 @@ type Transfer struct {
 	// must not end in "/data".
 	Key string
 	// Adds are the debits and credits. There are at least two, and their amounts sum to 0, unless
-	// the transfer is a step of a hold.
+	// the transfer is a step of a hold or a sweep.
 	Adds []TransferAdd
 	// Hold, if not nil, makes the transfer a step of the hold Key.
 	Hold *HoldStep
+	// Sweep, if not nil, lets the node choose the amount. The transfer then has neither Adds nor a Hold.
+	Sweep *Sweep
 	// Data, if not nil, is stored with the record, as encoded by json.Marshal. It is part of the
 	// transfer's content, so it must be the same in every delivery of the transfer. Half of a surrogate
 	// pair is stored as U+FFFD.
 	Data any
 	// Subject, if set, encrypts Data as in [PutOptions]. An erasure leaves the outcome and the amounts.
 	Subject string
+}
+
+// A Sweep moves what the account From has to the account To. It leaves a positive minimum, and never overdraws.
+// A sweep of an empty account is applied too, and uses up its key. A verifying client proves that the amount
+// is within UpTo, but not that the account had no more.
+type Sweep struct {
+	From, To string
+	UpTo     *big.Int // the positive cap, or nil for none
 }
 
 // A TransferAdd is a debit of a transfer if its amount is negative, and otherwise a credit.
@@ -66,7 +76,8 @@ type TransferResult struct {
 	Proven  Proven // set by a client with Options.Verifiers
 
 	Receipt  BatchReceipt  // with TransferApplied; it has the new balances
-	Reason   DeclineReason // with TransferDeclined
+	Swept    *big.Int      // with TransferApplied or TransferAppliedBefore: the amount of a sweep
+	Reason   DeclineReason // with TransferDeclined, and with the TransferConflict of a closed hold
 	Existing *Value        // with TransferConflict: the value under the key, which may be erased
 	Err      error         // with TransferUnknown
 
@@ -78,7 +89,7 @@ type TransferResult struct {
 // A DeclineReason identifies the add for which a transfer was declined.
 type DeclineReason struct {
 	// Code is CodeBoundViolated, CodeAccountFrozen, CodeAccountClosed, CodeIntegerOverflow, CodeKeyNotFound
-	// or CodeVoided.
+	// or CodeVoided. A conflict has only CodeHoldCaptured, CodeHoldVoided or CodeHoldExpired, and no other field.
 	Code    Code
 	Key     string   // of the add; empty with CodeVoided
 	Balance *big.Int // before the add; nil if the key has none

@@ -30,8 +30,8 @@ type amountCheck struct {
 
 // newAmountCheck returns the check of the record in stored, which has applied t before.
 func (t *transferCall) newAmountCheck(found transfer.Finding, stored *Value) *amountCheck {
-	own, _ := t.NewRecord(found.Reservation) // It has the same content as a stored record.
-	return &amountCheck{stored: stored, adds: found.Record.Adds, requested: own.Adds, firstSeq: found.Record.FirstAddSeq(stored.Seq)}
+	requested := t.RequestedAdds(found.Record)
+	return &amountCheck{stored: stored, adds: found.Record.Adds, requested: requested, firstSeq: found.Record.FirstAddSeq(stored.Seq)}
 }
 
 // bind keeps the leading entries that must be adds of the record's own batch.

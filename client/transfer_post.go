@@ -24,6 +24,7 @@ type transferReply struct {
 	Time     string           `json:"time"`
 	Reason   *transfer.Reason `json:"reason"`
 	Balances []string         `json:"balances"`
+	Swept    string           `json:"swept"`
 	Record   string           `json:"record"`
 	Problem  json.RawMessage  `json:"problem"`
 
@@ -291,8 +292,8 @@ func (s *listSender) sendRequest(ctx context.Context) []TransferResult {
 			continue
 		}
 		s.markUndecided(transfer.UndecidedKey(t.Key))
-		for _, add := range t.Adds {
-			s.markUndecided(add.Key)
+		for _, key := range t.Accounts() {
+			s.markUndecided(key)
 		}
 	}
 	return results

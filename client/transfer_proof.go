@@ -26,7 +26,10 @@ func (wc *writeChecker) proveTransfer(ctx context.Context, t *transferCall, repl
 	}
 
 	claim := *reply
-	claim.Reason = record.Reason // Only the record is proven.
+	claim.Reason, claim.Swept = record.Reason, "" // Only the record is proven.
+	if record.Sweep != nil {
+		claim.Swept = record.Swept().String()
+	}
 	result, err := t.parseReply(&claim)
 	if err != nil {
 		return none, err
@@ -57,17 +60,13 @@ func (t *transferCall) matchRecord(record *transfer.Record) (key string, isExact
 		return t.Key, hasSameRequest(record, t.NewEarlyVoid())
 	}
 
-	var reservation *transfer.Record
-	if t.IsClosing() {
-		if !record.IsClosing() || record.Adds[0].Change().Sign() >= 0 {
-			return "", false
-		}
-		// Only the audit proves that the closing matches the real reservation.
-		debit := transfer.Add{Key: record.Adds[1].Key, Amount: record.Adds[0].Amount}
-		reservation = &transfer.Record{Adds: transfer.ReservationAdds(debit)}
+	// Only the audit proves that the basis of a hold's step matches the real hold.
+	basis, isSameKind := t.BasisOf(record)
+	if !isSameKind {
+		return "", false
 	}
 
-	want, err := t.NewRecord(reservation)
+	want, err := t.NewRecord(basis)
 	return t.RecordKey(), err == nil && hasSameRequest(record, want)
 }
 
@@ -89,7 +88,7 @@ func (t *transferCall) toBatch(key, text string, record *transfer.Record) []Batc
 		return ops
 	}
 
-	for _, add := range record.Adds {
+	for _, add := range record.EntryAdds(key) {
 		op := BatchOp{Op: OpAdd, Key: add.Key, Amount: add.Change(), Min: parseBalance(add.Min), Max: parseBalance(add.Max)}
 		if add.IfExists {
 			op.If = IfExists()

@@ -43,7 +43,7 @@ func (t *Transfer) newCall() (*transferCall, error) {
 	if err != nil {
 		return nil, fmt.Errorf("its data is not JSON: %w", err)
 	}
-	hold, err := t.Hold.toRequested()
+	hold, options, err := t.Hold.toRequested()
 	if err != nil {
 		return nil, err
 	}
@@ -54,32 +54,42 @@ func (t *Transfer) newCall() (*transferCall, error) {
 			Max: decimalOrEmpty(add.Max), IfExists: add.IfExists, Force: add.Force}
 	}
 
-	call := &transferCall{Request: transfer.Request{Key: t.Key, Adds: adds, Hold: hold, Data: transfer.CleanData(data),
-		Subject: t.Subject, Salt: transfer.NewSalt()}}
+	call := &transferCall{Request: transfer.Request{Key: t.Key, Adds: adds, Hold: hold, HoldOptions: options,
+		Data: transfer.CleanData(data), Subject: t.Subject, Salt: transfer.NewSalt()}}
+	if s := t.Sweep; s != nil {
+		call.Sweep = &transfer.SweepRequest{From: s.From, To: s.To, UpTo: decimalOrEmpty(s.UpTo)}
+	}
 	return call, call.Validate()
 }
 
 // toRequested converts s, which may be nil.
-func (s *HoldStep) toRequested() (*transfer.Hold, error) {
+func (s *HoldStep) toRequested() (_ *transfer.Hold, options transfer.HoldOptions, _ error) {
+	if s == nil {
+		return nil, options, nil
+	}
+
+	hold := &transfer.Hold{Action: string(s.Action), Step: s.Step}
+	options = transfer.HoldOptions{Amount: decimalOrEmpty(s.Amount), Exceeds: s.Exceed, Forces: s.Force}
 	switch {
-	case s == nil:
-		return nil, nil
 	case s.Action != HoldReserve && s.Timeout != 0:
-		return nil, errors.New("only a reservation has a timeout")
+		return nil, options, errors.New("only a reservation has a timeout")
 	case s.Action != HoldReserve:
-		return &transfer.Hold{Action: string(s.Action)}, nil
+		return hold, options, nil
 	case s.Timeout <= 0 || s.Timeout > transfer.MaxTimeout*time.Second:
-		return nil, fmt.Errorf("its timeout is %v, but must be positive and at most 100 years", s.Timeout)
+		return nil, options, fmt.Errorf("its timeout is %v, but must be positive and at most 100 years", s.Timeout)
 	}
 
 	seconds := (s.Timeout + time.Second - 1) / time.Second
-	return &transfer.Hold{Action: transfer.Reserve, Timeout: strconv.FormatInt(int64(seconds), 10)}, nil
+	hold.Timeout = strconv.FormatInt(int64(seconds), 10)
+	return hold, options, nil
 }
 
-// countAdds returns the number of adds in the record that applies t.
+// countAdds returns the number of adds that follow the record that applies t.
 func (t *transferCall) countAdds() int {
 	switch {
-	case t.IsClosing():
+	case t.IsStep():
+		return len(t.Adds) + 3 // the payer, its held amount and the tally
+	case t.IsClosing() || t.Sweep != nil:
 		return len(t.Adds) + 2
 	case t.Hold != nil:
 		return len(t.Adds) + 1

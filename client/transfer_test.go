@@ -83,7 +83,7 @@ func newRedelivery(t *testing.T, data any, subject string) (*transferCall, *tran
 	call, err := (&Transfer{Key: "t", Adds: adds, Data: data, Subject: subject}).newCall()
 	testkit.NoError(t, err)
 
-	record, err := call.NewRecord(nil)
+	record, err := call.NewRecord(transfer.Basis{})
 	testkit.NoError(t, err)
 	record.Adds = slices.Clone(record.Adds)
 	record.Salt = transfer.NewSalt()

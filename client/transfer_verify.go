@@ -79,6 +79,13 @@ func (t *transferCall) parseReply(r *transferReply) (TransferResult, error) {
 	case r.Outcome != TransferAppliedBefore:
 		return TransferResult{}, invalidTransferResponse("a result does not match its transfer")
 	}
+
+	if t.Sweep != nil && r.Outcome != TransferDeclined {
+		result.Swept = parseBalance(r.Swept)
+		if result.Swept == nil {
+			return TransferResult{}, invalidTransferResponse("the result of a sweep has no amount")
+		}
+	}
 	return result, nil
 }
 
@@ -146,16 +153,13 @@ func (v *transferVerifier) readStored(ctx context.Context, transfers []repliedTr
 func (t repliedTransfer) storedKeys() []string {
 	if t.mode == proveNothing {
 		// The client takes the node's word for the conflict, and needs only its value.
-		if cmp.Or(string(t.reply.KeyB64), t.reply.Key) == t.Key {
-			return []string{t.Key}
+		if key := cmp.Or(string(t.reply.KeyB64), t.reply.Key); slices.Contains(t.OutcomeKeys(), key) {
+			return []string{key}
 		}
 		return []string{t.RecordKey()}
 	}
 
-	keys := []string{t.Key}
-	if t.IsClosing() {
-		keys = append(keys, t.RecordKey())
-	}
+	keys := t.OutcomeKeys()
 	if t.Subject != "" {
 		keys = append(keys, t.DataKey())
 	}
@@ -271,6 +275,14 @@ func (t *transferCall) resultFor(found transfer.Finding, values storedValues) (T
 	switch found.Outcome {
 	case transfer.Conflict:
 		result.Existing = stored
+		record, _, _ := values.ReadRecord(found.Key) // It reads only memory.
+		if reason := t.ExplainConflict(found.Key, record); reason != nil {
+			result.Reason = newDeclineReason(reason)
+		}
+	case transfer.AppliedBefore:
+		if t.Sweep != nil {
+			result.Swept = found.Record.Swept()
+		}
 	case transfer.Declined:
 		result.Reason = newDeclineReason(found.Record.Reason)
 	}

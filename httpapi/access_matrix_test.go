@@ -58,6 +58,8 @@ var accessMatrix = []struct{ request, body, in string }{
 	{"PATCH /v1/terms/own/3", `{"min":0}`, "writer writer-own admin"},
 	{"PATCH /v1/terms/foreign/3", `{"min":0}`, "writer admin"},
 	{"GET /v1/accounts", "", inspectorsAndOperators},
+	{"GET /v1/units/own/3", "", "reader reader-own writer writer-own auditor auditor-own confirmer admin"},
+	{"GET /v1/units/foreign/3", "", "reader writer auditor confirmer admin"},
 	{"PUT /v1/accounts", "{}", "admin"},
 	{"DELETE /v1/accounts?records=t/", "", "admin"},
 	{"GET /v1/index", "", inspectorsAndOperators},

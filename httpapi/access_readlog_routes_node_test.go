@@ -123,7 +123,7 @@ func (m *markedLedger) readsWithoutValues() map[string][]string {
 var otherRoutes = map[string]string{
 	"GET": `/ /health /livez /readyz /metrics /metrics/prometheus /checkpoint /checkpoint/key /checkpoint/key/changes
 		/cluster/status /cluster/members /cluster/leader /cluster/diagnosis /cluster/relay/{target} /v1/whoami /v1/openapi.yaml
-		/v1/accounts /v1/index /v1/audits /v1/manifest /v1/segments /v1/proof/access /v1/proof/erasure/{id} /v1/admin/subjects
+		/v1/accounts /v1/units/{key} /v1/index /v1/audits /v1/manifest /v1/segments /v1/proof/access /v1/proof/erasure/{id} /v1/admin/subjects
 		/v1/admin/keystore/backup /v1/admin/stores /v1/admin/tier /v1/admin/debug/{part} /v1/admin/keys /v1/admin/tenants
 		/v1/admin/tenants/{name} /v1/admin/failback /v1/admin/reconcile`,
 	"PUT":    `/{key} /v1/kv/{key} /v1/erasable/{key} /v1/accounts`,

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/cluster/bookplan"
 	"github.com/scribe-ledger/scribe/internal/payments/accounts"
 	"github.com/scribe-ledger/scribe/ledger"
@@ -62,6 +63,37 @@ func (h accountsHandler) listBooks(c *call) error {
 		}
 	}
 	return c.resp.encodeJSON(http.StatusOK, list)
+}
+
+// getUnit serves GET /v1/units/<key>. It reveals nothing else of the rules, which the caller may be unable to read.
+func (h accountsHandler) getUnit(c *call) error {
+	key, err := decodeKey(nil, c.req.rawKey, h.opt.MaxKeyBytes)
+	if err != nil {
+		return err
+	}
+	if err := c.auth.checkKey(key); err != nil {
+		return err
+	}
+	q, err := c.req.parseQuery()
+	if err != nil {
+		return err
+	}
+	if err := c.read.awaitConsistency(&q); err != nil {
+		return err
+	}
+
+	unit := struct {
+		humanize.JSONKey
+		Unit  string `json:"unit,omitempty"`
+		Scale *int   `json:"scale,omitempty"`
+	}{JSONKey: humanize.KeyJSON(string(key))}
+	if book := h.backend.Reads.Books().Find(string(key)); book != nil {
+		unit.Unit = book.Account(string(key)).Unit
+		if scale, isSet := book.ScaleOf(unit.Unit); isSet {
+			unit.Scale = &scale
+		}
+	}
+	return c.resp.encodeJSON(http.StatusOK, unit)
 }
 
 // setBook serves PUT /v1/accounts.

@@ -245,9 +245,10 @@ func TestBookIsNotDroppedWhileAHoldIsOpen(t *testing.T) {
 	admin.want(201, batchOf(recordOps("t/pay/hold", reservation)...))
 	admin.want(409, dropWalletRules).breaks("open_holds", annEUR+transfer.HeldSuffix)
 
-	adds, err := reservation.ClosingAdds(nil)
+	request := transfer.Request{Hold: &transfer.Hold{Action: transfer.Void}}
+	record, err := request.NewRecord(transfer.Basis{Payer: annEUR, Amount: reservation.Reserved()})
 	testkit.NoError(t, err)
-	void := batchOf(recordOps("t/pay/hold+close", transfer.Record{Hold: &transfer.Hold{Action: transfer.Void}, Adds: adds})...)
+	void := batchOf(recordOps("t/pay/hold+close", *record)...)
 	admin.want(201, void)
 	admin.want(409, void).has("rule_violated")
 	admin.want(200, dropWalletRules)

@@ -6,9 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/transferplan"
+	"github.com/scribe-ledger/scribe/internal/payments/terms"
 	"github.com/scribe-ledger/scribe/internal/payments/transfer"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/server/jsonenc"
@@ -38,6 +40,11 @@ func (h kvHandler) decideTransfers(c *call) error {
 	list, err := parseTransfers(c, body)
 	if err != nil {
 		return err
+	}
+	if slices.ContainsFunc(list.Requests, func(r transfer.Request) bool { return r.Sweep != nil }) {
+		if err := c.checkLevel(terms.Level, "a sweep"); err != nil {
+			return err
+		}
 	}
 	if err := c.read.awaitRequiredPosition(); err != nil {
 		return err
@@ -256,12 +263,15 @@ func appendOutcome(dst []byte, r *transferplan.Result, hasRecord bool) []byte {
 	dst = jsonenc.AppendTime(append(dst, `,"time":"`...), r.Time)
 	dst = appendPrincipal(append(dst, '"'), r.Principal)
 
-	if r.Outcome == transfer.Declined {
-		reason, _ := json.Marshal(r.Record.Reason) // Strings always encode.
+	if r.Reason != nil {
+		reason, _ := json.Marshal(r.Reason) // Strings always encode.
 		dst = append(append(dst, `,"reason":`...), reason...)
 	}
 	if r.Balances != nil {
 		dst = jsonenc.AppendArray(append(dst, `,"balances":`...), r.Balances, jsonenc.AppendString)
+	}
+	if isPaid := r.Outcome == transfer.Applied || r.Outcome == transfer.AppliedBefore; isPaid && r.Record.Sweep != nil {
+		dst = jsonenc.AppendString(append(dst, `,"swept":`...), r.Record.Swept().String())
 	}
 	if hasRecord && r.IsOwn {
 		dst = jsonenc.AppendString(append(dst, `,"record":`...), r.Value)
@@ -283,7 +293,7 @@ func newTransferProof(wait *checkpointWait, results []transferplan.Result) *writ
 		if r.Record.HasSubject {
 			p.depend(r.Key+transfer.DataSuffix, r.Seq)
 		}
-		for _, add := range r.Record.Adds {
+		for _, add := range r.Record.EntryAdds(r.Key) {
 			if r.Outcome == transfer.Applied || add.Key == r.Record.Reason.Key {
 				p.depend(add.Key, r.Seq)
 			}

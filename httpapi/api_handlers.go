@@ -122,8 +122,9 @@ func (h keysHandler) withBackend(b *Backend) keysHandler {
 	return h
 }
 
-// accountsHandler lists, declares and drops books.
+// accountsHandler lists, declares and drops books, and reports the units of their accounts.
 type accountsHandler struct {
+	opt     *Options
 	backend *Backend
 }
 

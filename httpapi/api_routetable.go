@@ -29,7 +29,7 @@ func (a *API) declareRoutes() []routeSpec {
 		newStreamHandler(a.closing, &a.opt, a.budget, kv.writes.writers).routes(kv),
 		proofHandler{opt: &a.opt, evidence: a.evidence}.routes(),
 		indexHandler{}.routes(),
-		accountsHandler{}.routes(),
+		accountsHandler{opt: &a.opt}.routes(),
 		subjects.routes(),
 		tenantHandler{subjects: subjects}.routes(),
 		keysHandler{}.routes(),
@@ -193,6 +193,8 @@ func (h accountsHandler) routes() []routeSpec {
 	return []routeSpec{
 		{pattern: "GET /v1/accounts", class: classManifest, handler: on(accountsHandler.listBooks),
 			needs: anyOf(access.Inspect, access.Operate), params: paramNames(freshParams)},
+		{pattern: "GET /v1/units/*key", class: classManifest, handler: on(accountsHandler.getUnit),
+			needs: anyOf(access.Inspect), params: paramNames(freshParams)},
 		{pattern: "PUT /v1/accounts", class: classAdmin, handler: on(accountsHandler.setBook),
 			needs: anyOf(access.Administer), audit: AuditAdmin, writes: true, level: accounts.Level,
 			params: paramNames("new_book")},

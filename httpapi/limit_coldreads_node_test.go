@@ -108,7 +108,7 @@ var exemptRoutes = map[string]string{
 		GET /v1/admin/keystore/backup, GET /v1/admin/tail/:cluster`,
 	"they read the ledger's own entries, with the same backend methods as the routes of the table": `GET /v1/proof/access,
 		GET /checkpoint, GET /checkpoint/key/changes, GET /v1/audits, POST /v1/proof/audit, POST /v1/proof/erasure,
-		GET /v1/accounts, GET /v1/index, GET /v1/admin/reconcile, GET /v1/admin/tenants, GET /v1/admin/tenants/:name`,
+		GET /v1/accounts, GET /v1/units/*key, GET /v1/index, GET /v1/admin/reconcile, GET /v1/admin/tenants, GET /v1/admin/tenants/:name`,
 	"it needs a node with a key store, and looks up statuses as POST /v1/subjects/erased does":         `POST /v1/admin/subjects/describe`,
 	"it continues an erasure, and reads the entries and histories that POST /v1/subjects/records does": `POST /v1/admin/subjects/plaintext`,
 	"it passes a key to the handlers of /v1/kv/":                                                       `*`,

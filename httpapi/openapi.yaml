@@ -210,7 +210,7 @@ paths:
   /v1/transfers:
     post:
       operationId: decideTransfers
-      summary: Decide a transfer, a step of a hold, or a list of them
+      summary: Decide a transfer, a sweep, a step of a hold, or a list of them
       description: Repeating a request is always safe. See docs/reference/format/transfer.md.
       parameters:
         - $ref: '#/components/parameters/If-Position'
@@ -252,6 +252,30 @@ paths:
             X-Scribe-Replayed: {$ref: '#/components/headers/X-Scribe-Replayed'}
           content:
             application/json: {schema: {$ref: '#/components/schemas/Account'}}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/units/{key}:
+    get:
+      operationId: getUnit
+      summary: Get the unit and the scale of an account
+      parameters:
+        - $ref: '#/components/parameters/key'
+        - $ref: '#/components/parameters/consistency'
+        - $ref: '#/components/parameters/max_staleness'
+      responses:
+        '200':
+          description: What the rules of a book say about printing the key's amounts. The key need not exist.
+          headers:
+            X-Scribe-Applied: {$ref: '#/components/headers/X-Scribe-Applied'}
+            X-Scribe-Staleness: {$ref: '#/components/headers/X-Scribe-Staleness'}
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  key: {type: string}
+                  key_b64: {type: string, format: byte}
+                  unit: {type: string, description: Absent outside a book.}
+                  scale: {type: integer, minimum: 0, maximum: 38, description: 'The number of decimal places, if the unit has one.'}
         default: {$ref: '#/components/responses/Problem'}
   /v1/stream:
     post:
@@ -2622,6 +2646,7 @@ components:
         prefix: {type: string}
         suffix: {type: string}
         unit: {type: string}
+        scale: {type: integer, minimum: 0, maximum: 38, description: 'The decimal places with which the unit is printed. It never changes.'}
         min: {type: string, description: 'A decimal integer, or `none` to lift the bound of a less specific line.'}
         max: {type: string, description: Like `min`.}
     UnitTotal:
@@ -2635,13 +2660,14 @@ components:
         with_terms: {type: integer, format: int64, minimum: 0, description: The accounts that have terms of their own.}
     TransferRequest:
       type: object
-      description: A transfer or a step of a hold, which has a key. A list has only the last three fields instead.
+      description: A transfer, a sweep or a step of a hold, which has a key. A list has only the last three fields instead.
       properties:
         key: {type: string, description: 'The key of the record, or of the reservation of a hold.'}
         key_b64: {type: string, format: byte}
         adds: {type: array, items: {$ref: '#/components/schemas/TransferAdd'},
           description: "At least two that sum to 0, a reservation's debit, or a capture's payments."}
         hold: {$ref: '#/components/schemas/HoldStep'}
+        sweep: {$ref: '#/components/schemas/Sweep'}
         data: {nullable: true, description: Any JSON value. It must be the same in every delivery.}
         subject: {type: string, description: 'Encrypts the data, so that it can be erased.'}
         salt: {type: string, pattern: '^[0-9a-f]{32}$', description: 'Random, and the same in each attempt of one call.'}
@@ -2662,9 +2688,20 @@ components:
       type: object
       required: [action]
       properties:
-        action: {type: string, enum: [reserve, capture, void, expire]}
+        action: {type: string, enum: [reserve, increase, capture, void, expire]}
+        step: {type: string, description: 'The id of an increase or a partial capture. A capture without one is the final one.'}
+        amount: {type: string, description: 'For increase, a positive decimal integer.'}
+        exceed: {type: boolean, description: "Lets the final capture take more than is left, within the payer's limits."}
+        force: {type: boolean, description: 'Forces the debit of an increase, or of the excess of the final capture.'}
         timeout: {type: integer, format: int64, minimum: 1, description: 'For reserve, the seconds until the deadline.'}
         unix_time: {type: integer, format: int64, minimum: 1, description: "For expire, the caller's clock, which must have reached the deadline too."}
+    Sweep:
+      type: object
+      required: [from, to]
+      properties:
+        from: {type: string}
+        to: {type: string}
+        up_to: {type: string, description: 'A positive decimal integer, which caps the amount.'}
     TransferResult:
       type: object
       description: The outcome of a transfer, its problem in a list, or the results of a list.
@@ -2676,7 +2713,8 @@ components:
         time: {$ref: '#/components/schemas/Time'}
         principal: {type: string}
         reason: {$ref: '#/components/schemas/DeclineReason'}
-        balances: {type: array, items: {type: string}, description: 'With applied, the balance after each add of the record.'}
+        balances: {type: array, items: {type: string}, description: 'With applied, the balance after each add of the record, and then that of a tally.'}
+        swept: {type: string, description: 'With applied or applied_before, the amount of a sweep.'}
         record: {type: string, description: 'With prove, the value of the record if this call has written it.'}
         problem: {$ref: '#/components/schemas/Problem'}
         results: {type: array, items: {$ref: '#/components/schemas/TransferResult'}}
@@ -2687,7 +2725,8 @@ components:
       type: object
       required: [code]
       properties:
-        code: {type: string, enum: [bound_violated, account_frozen, account_closed, key_not_found, integer_overflow, voided]}
+        code: {type: string, enum: [bound_violated, account_frozen, account_closed, key_not_found, integer_overflow, voided,
+               hold_captured, hold_voided, hold_expired], description: The last three explain a conflict with a closed hold.}
         key: {type: string}
         balance: {type: string, description: The balance before the add.}
         bound: {type: string}

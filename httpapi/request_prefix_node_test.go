@@ -101,9 +101,10 @@ func TestClosedTenantAcceptsOnlyVoids(t *testing.T) {
 	admin.want(200, "POST /v1/admin/tenants/t/close")
 
 	closing := func(key, action string, payments ...transfer.Add) []string {
-		adds, err := reservation.ClosingAdds(payments)
+		request := transfer.Request{Key: key, Hold: &transfer.Hold{Action: action}, Adds: payments}
+		record, err := request.NewRecord(transfer.Basis{Payer: annEUR, Amount: reservation.Reserved()})
 		testkit.NoError(t, err)
-		return recordOps(key+transfer.CloseSuffix, transfer.Record{Hold: &transfer.Hold{Action: action}, Adds: adds})
+		return recordOps(request.RecordKey(), *record)
 	}
 	void, note := closing("t/pay/1", transfer.Void), putOp("t/note", "x", "")
 	admin.want(403, batchOf(closing("t/pay/1", transfer.Capture, transfer.Add{Key: shopEUR, Amount: "40"})...)).has("closed")

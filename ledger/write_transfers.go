@@ -14,6 +14,10 @@ func (a *applier) applyTransfer(c *command.Command, now int64, commandBytes int,
 		res.Err = ErrStaleLookups
 		return nil
 	}
+	if a.contradictsAssumptions(c.Write.Decision) {
+		res.Err, a.lacksOutcome = ErrStaleLookups, true
+		return nil
+	}
 
 	if err := a.applyWrite(c, now, commandBytes, res); err != nil {
 		return err
@@ -23,6 +27,18 @@ func (a *applier) applyTransfer(c *command.Command, now int64, commandBytes int,
 	isRedelivery := IsRecordTaken(res.Err) && command.HasAdd(c.Write.Ops)
 	a.lacksOutcome = res.Err != nil && !isRedelivery
 	return nil
+}
+
+// contradictsAssumptions reports whether a key that x assumes may have changed. Like evaluateChecks, it examines
+// only the active memtable, so it performs no I/O, and all replicas agree.
+func (a *applier) contradictsAssumptions(x *command.Decision) bool {
+	for _, key := range x.Assumed {
+		newest := newestIn(a.active, key, ^uint64(0))
+		if x.AssumedSince < a.active.First() || (newest.Exists && newest.Seq >= x.AssumedSince) {
+			return true
+		}
+	}
+	return false
 }
 
 // IsRecordTaken reports whether err rejects a transfer because the key of its record has been written.

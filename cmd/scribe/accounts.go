@@ -44,9 +44,11 @@ func newAccountsSetCommand(run *runner, env *environment, out *printer) *cobra.C
 		Long: `Set declares the book in FILE or standard input, which is a JSON object:
 
   {"records": "transfers/", "accounts": [
-    {"prefix": "wallets/", "suffix": "/eur", "unit": "EUR"},
+    {"prefix": "wallets/", "suffix": "/eur", "unit": "EUR", "scale": 2},
     {"prefix": "wallets/", "min": "0"},
     {"prefix": "wallets/bank/", "min": "none"}]}
+
+With that scale, reports print 1250 as 12.50 EUR. Input is always an integer.
 
 An account takes each bound from the matching line with the longest prefix, and
 then the longest suffix. The existing balances become the opening state, and the

@@ -139,6 +139,7 @@ func (a *app) addCommands(root *cobra.Command) {
 		newDeleteCommand(run, env, prompt, out, exit),
 		newAddCommand(run, env, out, exit),
 		newPayCommand(run, env, out, exit),
+		newSweepCommand(run, env, out, exit),
 		newHoldsCommand(run, env, out, exit),
 		newBatchCommand(run, env, out, exit),
 		newOutcomeCommand(run, out),

@@ -34,7 +34,7 @@ type payCmd struct {
 }
 
 // singleTransferFlags describe the transfer of the arguments, and do not apply to a file.
-var singleTransferFlags = []string{"min", "max", "if-exists", "force", "data", "subject"}
+var singleTransferFlags = []string{"min", "max", "if-exists", "force", "step", "exceed", "data", "subject"}
 
 func newPayCommand(run *runner, env *environment, out *printer, exit *exitPolicy) *cobra.Command {
 	pc := &payCmd{env: env, out: out, exit: exit}
@@ -54,8 +54,8 @@ outcome under KEY. Run it as often as you like: a KEY has one outcome.
 The command fails unless the outcome is one of the first two.
 
 FILE or standard input has up to 10,000 transfers, as JSON objects one after
-another. Their fields are key, adds, data and subject, and hold for a call of
-scribe holds. Each add has a key and an amount, and optionally a min, a max,
+another. Their fields are key, adds, data and subject, and hold or sweep for those
+commands. Each add has a key and an amount, and optionally a min, a max,
 if_exists (true) and force (true). The amounts of a transfer sum to 0. FILE can
 also be the output of scribe reconcile --json.
 
@@ -255,11 +255,18 @@ func (pr *printer) printTransfer(key string, r *client.TransferResult) error {
 		if r.Reason.Balance != nil {
 			detail += "  balance " + doc.Reason.Balance
 		}
+	case client.TransferConflict:
+		if r.Reason.Code != "" {
+			detail = "  " + string(r.Reason.Code)
+		}
 	case client.TransferUnknown:
 		doc.Error = oneLine(r.Err.Error())
 		detail = "  " + doc.Error
 	}
 
+	if r.Swept != nil {
+		detail = "  swept " + doc.Swept + detail
+	}
 	if isRejected(r) {
 		doc.Outcome = outcomeRejected
 	}
@@ -303,11 +310,15 @@ func (l *transferList) summarize(results []client.TransferResult) error {
 			"scribe reconcile --transfers DIR writes them to files to complete or review", humanize.Count(l.Unsettled, "transfer", "transfers"))
 	case unmoved == 0:
 		return nil
+	case isSingle && declined > 0 && l.actionOf(0) == client.HoldIncrease:
+		return l.locateError(0, fmt.Errorf("%w: the increase is declined, and a new attempt needs a new step", errNotTransferred))
 	case isSingle && declined > 0:
 		return l.locateError(0, fmt.Errorf("%w: the transfer is declined, and a new attempt needs a new key", errNotTransferred))
+	case isSingle && results[0].Reason.Code != "":
+		return l.locateError(0, fmt.Errorf("%w: the hold has been closed in another way; "+
+			"scribe get shows its key followed by %s", errNotTransferred, transfer.CloseSuffix))
 	case isSingle && l.actionOf(0) != "" && l.actionOf(0) != client.HoldReserve:
-		return l.locateError(0, fmt.Errorf("%w: the hold was declined or has been closed in another way; "+
-			"scribe get shows its key, and its key followed by %s", errNotTransferred, transfer.CloseSuffix))
+		return l.locateError(0, fmt.Errorf("%w: the hold was declined, or entry %d has other content", errNotTransferred, results[0].Seq))
 	case isSingle:
 		return l.locateError(0, fmt.Errorf("%w: the key already has another transfer or value, which scribe get shows", errNotTransferred))
 	default:

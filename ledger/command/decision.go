@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/base/wire"
@@ -20,7 +21,14 @@ type Decision struct {
 	// Follows makes the write stale if the previous transfer in the log got no outcome. That transfer may
 	// be repeated, so the node must plan this one again, with its accounts among the undecided ones.
 	Follows bool
+	// Assumed has keys that the node has read to build the record, and that the write does not change. The write
+	// is stale if one of them has a version at or after the seq AssumedSince.
+	Assumed      [][]byte
+	AssumedSince uint64
 }
+
+// maxAssumed is the number of keys that describe the state of a hold.
+const maxAssumed = 2
 
 // Declines reports whether the failure of the add in op i declines the transfer. x may be nil.
 func (x *Decision) Declines(i int) bool {
@@ -78,6 +86,8 @@ func (w *Write) validateDecision() error {
 	case len(w.Claims) > 0 || len(w.Checks) > 0 || w.HasFinalRejections():
 		// Each of these refers to ops or to a rejection that a decline removes.
 		return errors.New("a transfer must not have claims or checks, or count its rejections")
+	case len(x.Assumed) > maxAssumed:
+		return fmt.Errorf("a transfer must assume at most %d keys", maxAssumed)
 	case x.MayDecline && !bytes.HasPrefix(w.Ops[0].Value, []byte(transfer.AppliedStart)):
 		return errors.New("the record of a transfer that may be declined must start with its outcome")
 	}
@@ -92,13 +102,24 @@ func (w *Write) validateDecision() error {
 	return nil
 }
 
-func (x *Decision) maxBytes() int { return 2 + (1+len(x.Undecided))*binary.MaxVarintLen32 }
+func (x *Decision) maxBytes() int {
+	size := 3 + binary.MaxVarintLen64 + (1+len(x.Undecided))*binary.MaxVarintLen32
+	for _, key := range x.Assumed {
+		size += binary.MaxVarintLen32 + len(key)
+	}
+	return size
+}
 
 func (x *Decision) append(b []byte) []byte {
 	b = wire.AppendBool(wire.AppendBool(b, x.MayDecline), x.Follows)
 	b = binary.AppendUvarint(b, uint64(len(x.Undecided)))
 	for _, i := range x.Undecided {
 		b = binary.AppendUvarint(b, uint64(i))
+	}
+
+	b = binary.AppendUvarint(append(b, byte(len(x.Assumed))), x.AssumedSince)
+	for _, key := range x.Assumed {
+		b = append(binary.AppendUvarint(b, uint64(len(key))), key...)
 	}
 	return b
 }
@@ -107,6 +128,12 @@ func decodeDecision(d *wire.Decoder) *Decision {
 	x := &Decision{MayDecline: d.Bool(), Follows: d.Bool()}
 	for range d.Count(d.Uvarint(), 1) {
 		x.Undecided = append(x.Undecided, int(min(d.Uvarint(), MaxBatchOps)))
+	}
+
+	assumed := d.U8()
+	x.AssumedSince = d.Uvarint()
+	for range assumed {
+		x.Assumed = append(x.Assumed, d.Take(d.Uvarint()))
 	}
 	return x
 }

@@ -2,8 +2,10 @@ package calljson
 
 import (
 	"encoding/json"
+	"fmt"
 	"math/big"
 	"reflect"
+	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/payments/integer"
 )
@@ -29,6 +31,10 @@ type Integer struct{ Int *big.Int }
 // Set parses a decimal integer of at most 128 bits.
 func (v *Integer) Set(text string) error {
 	n, err := integer.Parse([]byte(text))
+	if err != nil && strings.ContainsAny(text, ".,") {
+		return fmt.Errorf("%w; give it in the smallest unit without separators, such as 1250 for 12.50 EUR, "+
+			"because a scale only affects printing", err)
+	}
 	if err != nil {
 		return err
 	}

@@ -109,8 +109,13 @@ func (f *TransferFile) addObject(object value) error {
 }
 
 type transferFields struct {
-	Key  string      `json:"key"`
-	Hold *holdFields `json:"hold"`
+	Key   string      `json:"key"`
+	Hold  *holdFields `json:"hold"`
+	Sweep *struct {
+		From string  `json:"from"`
+		To   string  `json:"to"`
+		UpTo Integer `json:"up_to"`
+	} `json:"sweep"`
 	Adds []struct {
 		Key      string  `json:"key"`
 		IfExists bool    `json:"if_exists"`
@@ -143,6 +148,10 @@ func (fields *transferFields) toTransfer() (client.Transfer, error) {
 			Key: add.Key, Amount: add.Amount.Int, Min: add.Min.Int, Max: add.Max.Int, IfExists: add.IfExists, Force: add.Force})
 	}
 
+	if s := fields.Sweep; s != nil {
+		transfer.Sweep = &client.Sweep{From: s.From, To: s.To, UpTo: s.UpTo.Int}
+	}
+
 	var err error
 	if fields.Hold != nil {
 		transfer.Hold, err = fields.Hold.toStep()
@@ -156,6 +165,7 @@ type TransferResult struct {
 	Outcome   client.TransferOutcome `json:"outcome"`
 	Seq       *uint64                `json:"seq,omitempty"`
 	Balances  []string               `json:"balances,omitempty"`
+	Swept     string                 `json:"swept,omitempty"`
 	Reason    *DeclineReason         `json:"reason,omitempty"`
 	Proven    *Proven                `json:"proven,omitempty"`
 	Committed bool                   `json:"committed,omitempty"`
@@ -175,6 +185,10 @@ type DeclineReason struct {
 // ToTransferResult converts the result of the transfer with the given key.
 func ToTransferResult(key string, r *client.TransferResult) TransferResult {
 	doc := TransferResult{JSONKey: humanize.KeyJSON(key), Outcome: r.Outcome, Seq: &r.Seq, Proven: ToProven(r.Proven)}
+	if r.Swept != nil {
+		doc.Swept = r.Swept.String()
+	}
+
 	switch r.Outcome {
 	case client.TransferApplied:
 		doc.Balances = strings.Fields(string(r.Receipt.Balances))
@@ -185,6 +199,10 @@ func ToTransferResult(key string, r *client.TransferResult) TransferResult {
 		balance, bound := Integer{r.Reason.Balance}, Integer{r.Reason.Bound}
 		doc.Reason = &DeclineReason{Code: r.Reason.Code, Key: r.Reason.Key, Balance: balance.String(), Bound: bound.String(),
 			Source: string(r.Reason.Source)}
+	case client.TransferConflict:
+		if r.Reason.Code != "" {
+			doc.Reason = &DeclineReason{Code: r.Reason.Code}
+		}
 	case client.TransferUnknown:
 		doc.Seq = nil
 	}

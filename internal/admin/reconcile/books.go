@@ -58,8 +58,11 @@ func findAdds(books *accounts.Table, w *write) map[*Row]client.BatchOp {
 		if !isApplied || !hasMovedMoney(record, w.rows[i+1:]) {
 			continue
 		}
-		for n, row := range w.rows[record.FirstAddSeq(uint64(i)):][:len(record.Adds)] {
-			adds[row] = toAddOp(record.Adds[n], row.ContentType)
+		following := w.rows[record.FirstAddSeq(uint64(i)):]
+		for n, add := range record.EntryAdds(r.Key()) {
+			if n < len(following) && following[n].Key() == add.Key {
+				adds[following[n]] = toAddOp(add, following[n].ContentType)
+			}
 		}
 	}
 	return adds

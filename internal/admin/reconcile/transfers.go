@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"slices"
-	"strings"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/payments/accounts"
@@ -30,11 +29,17 @@ const (
 type Transfer struct {
 	Key string `json:"key"`
 	// Hold marks a call of a hold. Key is then the hold's key, and Adds has only those that its caller gives.
-	Hold *transfer.Hold  `json:"hold,omitempty"`
+	Hold *Hold           `json:"hold,omitempty"`
 	Adds []transfer.Add  `json:"adds"`
 	Data json.RawMessage `json:"data,omitempty"`
 	// Withheld is the group, unless that is GroupPay. The field makes scribe pay reject the transfer.
 	Withheld TransferGroup `json:"withheld,omitempty"`
+}
+
+// A Hold is the hold of a request.
+type Hold struct {
+	transfer.Hold
+	transfer.HoldOptions
 }
 
 // describeTransfers sets Row.Transfer for each record of w whose write has not reached the ledger.
@@ -53,8 +58,9 @@ func describeTransfers(w *write, books *accounts.Table, deferred deferredAccount
 			following := w.rows[i+1:]
 			group = deferred.place(withStoredBounds(books.Find(r.Key()), record, following), classifyTransfer(record, r, following))
 		}
-		r.Transfer = &Transfer{Key: r.Key(), Hold: record.Hold, Adds: record.Adds, Data: record.Data}
-		if err == nil {
+		r.Transfer = &Transfer{Key: r.Key(), Adds: record.Adds, Data: record.Data}
+		// A sweep stays an ordinary transfer, because sweeping again could pay another amount than its caller was told.
+		if err == nil && record.Hold != nil {
 			r.Transfer.reduceToCall(record)
 		}
 		if group != GroupPay {
@@ -63,15 +69,11 @@ func describeTransfers(w *write, books *accounts.Table, deferred deferredAccount
 	}
 }
 
-// reduceToCall removes what a client derives when it repeats the step of a hold in a valid record.
+// reduceToCall removes what the node derives when the step of a hold in a valid record is repeated.
 func (t *Transfer) reduceToCall(record *transfer.Record) {
-	switch {
-	case record.IsReservation():
-		t.Adds = record.Adds[:1]
-	case record.IsClosing():
-		t.Key = strings.TrimSuffix(t.Key, transfer.CloseSuffix)
-		t.Adds = record.Payments()
-	}
+	call := record.HoldRequest(t.Key)
+	t.Key, t.Hold = call.Key, &Hold{*call.Hold, call.HoldOptions}
+	t.Adds = append([]transfer.Add{}, call.Adds...) // Readers of the report expect an array.
 }
 
 // canEmbed reports whether data stays within the depth of package json inside a report. Otherwise one

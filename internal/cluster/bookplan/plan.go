@@ -165,7 +165,7 @@ func (p planner) scan(ctx context.Context, prefixes []string, since, size uint64
 func visitAll(ctx context.Context, it ledger.Iterator, visit func(*accounts.Op) error) error {
 	for it.Next() {
 		e := it.Entry()
-		op := accounts.Op{Key: string(e.Key), ContentType: e.ContentType, Value: e.Value, HasSubject: erasure.IsEnvelope(e.ContentType)}
+		op := accounts.Op{Key: string(e.Key), Seq: e.Seq, ContentType: e.ContentType, Value: e.Value, HasSubject: erasure.IsEnvelope(e.ContentType)}
 		if err := cmp.Or(ctx.Err(), visit(&op)); err != nil {
 			return err
 		}

@@ -86,6 +86,9 @@ func (bc *bookChanger) prepare(ctx context.Context, c bookplan.Change) (*proposa
 	if needsNode && tooEarly != nil {
 		return nil, nil, tooEarly
 	}
+	if c.Book != nil && c.Book.HasScales() && tooEarly != nil {
+		return nil, nil, bc.requireLevel(terms.Level, "scales")
+	}
 
 	cmd, totals, err := bookplan.Prepare(ctx, bc.ledger, c)
 	if cmd == nil {

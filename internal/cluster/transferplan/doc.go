@@ -2,8 +2,9 @@
 // docs/reference/format/transfer.md specifies both.
 //
 // Applying a command decides whether a transfer is applied or declined. This package does what needs no
-// atomicity: it builds the records, completes a closing from its reservation, which never changes, and
-// compares a redelivery with the record that exists.
+// atomicity: it builds the records, and compares a redelivery with the record that exists. A later step of a hold
+// is built from the hold's state, and is stale if that changes (command.Decision.Assumed). A sweep takes the
+// balance that it sees, and is planned again if its debit fails.
 //
 // # Runs
 //

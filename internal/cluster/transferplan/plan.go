@@ -3,6 +3,7 @@ package transferplan
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/payments/accounts"
@@ -50,11 +51,12 @@ type Result struct {
 	Outcome string // a constant of package transfer; empty with Err
 	Entry          // that gives the outcome
 	Record  *transfer.Record
+	Reason  *transfer.Reason // of a decline, or of a conflict with the closing of a hold
 
 	// IsOwn indicates that this call has written the record. Only then are the next two fields set.
 	IsOwn    bool
 	Value    []byte   // the encoded record
-	Balances []string // after each add, if the record is applied
+	Balances []string // after each add and the tally, if the record is applied
 
 	Err error
 	Cmd *ledger.Command // the command to whose ops Err can refer; may be nil
@@ -95,6 +97,8 @@ type step struct {
 	index  int
 	record *transfer.Record
 	cmd    *ledger.Command
+	// expectsDebit indicates a sweep whose debit can fail only if its account has changed since it was read.
+	expectsDebit bool
 }
 
 // New returns the plan for a valid list.
@@ -131,7 +135,7 @@ func (p *Plan) ReadsLedger() bool {
 // subject must not be encrypted, because that would create a new key for a subject that was erased since.
 // One that is forced must get its outcome, even if its book is gone.
 func readsLedger(r *transfer.Request) bool {
-	return r.IsClosing() || r.Subject != "" || accounts.CheckNoForce(r.Adds) != nil
+	return r.FollowsReservation() || r.Sweep != nil || r.Subject != "" || accounts.CheckNoForce(r.Adds) != nil
 }
 
 // NextRun returns the commands to write as one chain. There may be none, if it has settled requests without
@@ -159,7 +163,8 @@ func (p *Plan) NextRun(ctx context.Context) ([]*ledger.Command, error) {
 		if p.Results[i].isSettled() {
 			continue
 		}
-		if readsLedger(r) && keysOfRun[r.Key] {
+		readsRun := (readsLedger(r) && keysOfRun[r.Key]) || (r.Sweep != nil && p.runAddsTo(r.Sweep.From))
+		if readsRun {
 			break
 		}
 
@@ -197,23 +202,20 @@ func (p *Plan) fail(s step, err error) {
 	}
 
 	r := &p.list.Requests[s.index]
-	adds := r.Adds
-	if s.record != nil && r.IsClosing() && p.caller.CheckKey(s.payer()) == nil {
-		adds = s.record.Adds // They also have the payer, whom the request does not name.
+	keys := r.Accounts()
+	if s.record != nil && r.FollowsReservation() && p.caller.CheckKey(s.record.Payer()) == nil {
+		keys = transfer.Keys(s.record.Adds) // They also have the payer, whom the request does not name.
 	}
 
 	p.markUndecided(r.Key)
-	for _, add := range adds {
-		p.markUndecided(add.Key)
+	for _, key := range keys {
+		p.markUndecided(key)
 	}
 }
 
-// payer returns the account to which a closing returns money, or "" for an early void.
-func (s step) payer() string {
-	if !s.record.IsClosing() {
-		return ""
-	}
-	return s.record.Adds[1].Key
+// runAddsTo reports whether a transfer of the run adds to an account.
+func (p *Plan) runAddsTo(key string) bool {
+	return slices.ContainsFunc(p.run, func(s step) bool { return slices.Contains(transfer.Keys(s.record.Adds), key) })
 }
 
 func (p *Plan) markUndecided(key string) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/scribe-ledger/scribe/internal/payments/accounts"
 	"github.com/scribe-ledger/scribe/internal/payments/integer"
+	"github.com/scribe-ledger/scribe/internal/payments/terms"
 	"github.com/scribe-ledger/scribe/internal/payments/transfer"
 	"github.com/scribe-ledger/scribe/ledger"
 	"github.com/scribe-ledger/scribe/ledger/command"
@@ -22,7 +23,7 @@ func (p *Plan) prepare(ctx context.Context, i int, declinesInApply bool) (s step
 		return s, err
 	}
 
-	stored := p.newReader(ctx)
+	size, stored := p.env.Ledger.NextSeq(), p.newReader(ctx)
 	var found transfer.Finding
 	if readsLedger(r) {
 		found, err = r.FindOutcome(stored)
@@ -35,14 +36,18 @@ func (p *Plan) prepare(ctx context.Context, i int, declinesInApply bool) (s step
 		return s, nil
 	}
 
-	s.record, err = p.newRecord(r, found.Reservation, stored)
+	if r.Sweep != nil {
+		s.record, s.expectsDebit, err = p.newSweepRecord(r, stored)
+	} else {
+		s.record, err = p.newRecord(r, found.Reservation, stored)
+	}
 	if err != nil {
 		return s, err
 	}
 
 	s.cmd = newCommand(r, s.record)
 	if declinesInApply {
-		s.cmd.Decision = p.newDecision(s)
+		s.cmd.Decision = p.newDecision(r, s, size)
 	}
 	return s, p.admit(r, s.cmd)
 }
@@ -61,19 +66,62 @@ func (p *Plan) checkRequest(r *transfer.Request) error {
 	return nil
 }
 
-// newRecord returns the record of a request without an outcome. reservation is that of a closing, or nil.
+// newRecord returns the record of a request without an outcome. reservation is the one that it follows, or nil.
 func (p *Plan) newRecord(r *transfer.Request, reservation *transfer.Record, stored *reader) (*transfer.Record, error) {
-	isEarly := r.IsClosing() && reservation == nil
 	switch {
-	case isEarly && r.Action() == transfer.Void:
+	case !r.FollowsReservation():
+		return r.NewRecord(transfer.Basis{})
+	case reservation == nil && r.Action() == transfer.Void:
 		// It takes the reservation's key, so that a late reservation cannot hold money that no call releases.
 		return r.NewEarlyVoid(), nil
-	case isEarly:
+	case reservation == nil:
 		return nil, ErrHoldNotFound
 	case r.Action() == transfer.Expire && !p.isDue(r, reservation, stored.entries[r.Key]):
 		return nil, ErrHoldNotDue
 	}
-	return r.NewRecord(reservation)
+
+	hold, err := accounts.Finder(stored.findVersion).ReadHold(r.Key)
+	if err != nil {
+		return nil, err
+	}
+	return r.NewRecord(hold.Basis())
+}
+
+// newSweepRecord returns the record of a sweep, and reports whether its account allows the debit.
+func (p *Plan) newSweepRecord(r *transfer.Request, stored *reader) (_ *transfer.Record, expectsDebit bool, _ error) {
+	from := r.Sweep.From
+	if err := p.caller.CheckKey(from); err != nil {
+		return nil, false, err
+	}
+	if p.isUndecided(from) {
+		return nil, false, ErrUndecided // The sweep would miss money that an earlier transfer may still bring.
+	}
+
+	e, err := stored.get(from)
+	if err != nil {
+		return nil, false, err
+	}
+	var account command.Balance
+	if e != nil {
+		account = command.BalanceOf(e.ContentType, e.Value)
+	}
+
+	var limits terms.Terms
+	book := p.env.Ledger.Books().Find(from)
+	if book.IsDecidedByNode() {
+		limits = account.Terms
+	}
+	if book != nil {
+		limits.Bounds = limits.Or(book.Account(from).Bounds())
+	}
+
+	minimum := limits.Min.String()
+	if minimum == terms.None {
+		minimum = ""
+	}
+	basis := r.Sweep.Choose(account.Value.Big(), minimum)
+	record, err := r.NewRecord(basis)
+	return record, basis.Amount.Sign() > 0 && limits.State == terms.Open, err
 }
 
 // isDue reports whether both the node's clock and the caller's have reached a hold's deadline. The time of
@@ -94,7 +142,7 @@ func newCommand(r *transfer.Request, record *transfer.Record) *ledger.Command {
 	// A reconciliation needs an idempotency key to separate two writes with equal times. The record makes a
 	// retention unnecessary.
 	cmd := &ledger.Command{IsBatch: true, CommitsAdds: true, IdempotencyKey: r.Salt, RequestHash: sha256.Sum256([]byte(key))}
-	cmd.Ops = make([]ledger.WriteOp, 0, 2+len(record.Adds))
+	cmd.Ops = make([]ledger.WriteOp, 0, 3+len(record.Adds))
 
 	ifAbsent := []ledger.Condition{{Kind: ledger.IfNoneMatch, Any: true}}
 	cmd.Ops = append(cmd.Ops, ledger.WriteOp{Op: tlog.OpPut, Key: []byte(key), ContentType: integer.TransferContentType,
@@ -104,8 +152,8 @@ func newCommand(r *transfer.Request, record *transfer.Record) *ledger.Command {
 			Value: r.WrappedData(), Conditions: ifAbsent, Subject: r.Subject})
 	}
 
-	for i := range record.Adds {
-		cmd.Ops = append(cmd.Ops, newAddOp(&record.Adds[i]))
+	for _, add := range record.EntryAdds(key) {
+		cmd.Ops = append(cmd.Ops, newAddOp(&add))
 	}
 	return cmd
 }
@@ -124,17 +172,28 @@ func newAddOp(add *transfer.Add) ledger.WriteOp {
 	return op
 }
 
-// mayDecline reports whether a failed add declines s. A declined closing would use up the only key under
-// which its money can be released.
-func (s step) mayDecline() bool { return s.record.Outcome == transfer.Applied && !s.record.IsClosing() }
+// mayDecline reports whether a failed add declines s. A declined capture or void would use up the only key
+// under which its money can move.
+func (s step) mayDecline() bool {
+	return s.record.Outcome == transfer.Applied && !s.record.IsClosing() && !s.record.IsCapture()
+}
 
-func (p *Plan) newDecision(s step) *command.Decision {
+// newDecision returns the decision of s, whose planning has read the ledger from that size on.
+func (p *Plan) newDecision(r *transfer.Request, s step, size uint64) *command.Decision {
 	decision := &command.Decision{MayDecline: s.mayDecline()}
 	first := s.cmd.FirstAdd()
 	for i, add := range s.record.Adds {
-		if p.isUndecided(add.Key) {
+		isSweptDebit := i == 0 && s.expectsDebit
+		if isSweptDebit || p.isUndecided(add.Key) {
 			decision.Undecided = append(decision.Undecided, first+i)
 		}
+	}
+
+	// A closing that misses a step would strand money or release that of another hold, and so would a step
+	// that misses the closing.
+	if accounts.FollowsReservation(s.record) {
+		decision.AssumedSince = size
+		decision.Assumed = [][]byte{[]byte(r.Key + transfer.TallySuffix), []byte(r.Key + transfer.CloseSuffix)}
 	}
 	return decision
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/scribe-ledger/scribe/internal/payments/accounts"
 	"github.com/scribe-ledger/scribe/internal/payments/transfer"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/subject"
@@ -20,17 +21,34 @@ type reader struct {
 
 func (p *Plan) newReader(ctx context.Context) *reader { return &reader{Plan: p, ctx: ctx} }
 
-// get returns the live version of a key, or nil.
+// get returns the live version of a key, or nil. It reads each key only once.
 func (r *reader) get(key string) (*ledger.Entry, error) {
+	if e, wasRead := r.entries[key]; wasRead {
+		return e, nil
+	}
 	if err := r.outages.checkArchive(r.env.Ledger, []byte(key)); err != nil {
 		return nil, err
 	}
 
 	e, err := r.env.Ledger.Get([]byte(key), ledger.Selector{})
-	if errors.As(err, new(*ledger.NotFoundError)) {
-		return nil, nil
+	if err != nil && !errors.As(err, new(*ledger.NotFoundError)) {
+		return nil, err
 	}
-	return e, err
+
+	if r.entries == nil {
+		r.entries = make(map[string]*ledger.Entry, 3)
+	}
+	r.entries[key] = e
+	return e, nil
+}
+
+// findVersion is an accounts.Finder.
+func (r *reader) findVersion(key string) (*accounts.Version, error) {
+	e, err := r.get(key)
+	if e == nil {
+		return nil, err
+	}
+	return &accounts.Version{Seq: e.Seq, ContentType: e.ContentType, Value: e.Value}, nil
 }
 
 // ReadRecord implements transfer.Reader.
@@ -39,11 +57,6 @@ func (r *reader) ReadRecord(key string) (_ *transfer.Record, isLive bool, _ erro
 	if e == nil {
 		return nil, false, err
 	}
-
-	if r.entries == nil {
-		r.entries = make(map[string]*ledger.Entry, 2)
-	}
-	r.entries[key] = e
 
 	// The content type of an encrypted value is that of its envelope.
 	if !transfer.HasRecordType(e.ContentType, "") {
@@ -94,11 +107,12 @@ func (p *Plan) readRecordAt(key []byte, seq uint64) (*transfer.Record, []byte, e
 	return record, e.Value, err
 }
 
-// readBalances returns the balance after each add of the applied record in entry seq.
-func (p *Plan) readBalances(record *transfer.Record, seq uint64) ([]string, error) {
-	balances := make([]string, len(record.Adds))
-	for i, add := range record.Adds {
-		e, err := p.env.Ledger.Peek([]byte(add.Key), ledger.Selector{Kind: ledger.BySeq, Seq: record.FirstAddSeq(seq) + uint64(i)})
+// readBalances returns the balance after each add that follows the applied record in an entry.
+func (p *Plan) readBalances(record *transfer.Record, at Entry) ([]string, error) {
+	adds := record.EntryAdds(at.Key)
+	balances := make([]string, len(adds))
+	for i, add := range adds {
+		e, err := p.env.Ledger.Peek([]byte(add.Key), ledger.Selector{Kind: ledger.BySeq, Seq: record.FirstAddSeq(at.Seq) + uint64(i)})
 		if err != nil {
 			return nil, err
 		}

@@ -3,6 +3,7 @@ package transferplan
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/cluster/writeplan"
 	"github.com/scribe-ledger/scribe/internal/payments/accounts"
@@ -75,7 +76,7 @@ func (p *Plan) settleStep(ctx context.Context, s step, result ledger.Result) (co
 		// shorter, and its planning fails the transfers that need the same store without a wait.
 		p.outages.note(err)
 	default:
-		p.settleRejection(s, err)
+		p.settleRejection(ctx, s, err)
 	}
 	return false, nil
 }
@@ -86,12 +87,16 @@ func concernsOp(err error) bool {
 		errors.As(err, new(*accounts.Violation)) || errors.As(err, new(*ledger.SubjectError))
 }
 
-func (p *Plan) settleRejection(s step, err error) {
+func (p *Plan) settleRejection(ctx context.Context, s step, err error) {
 	i, isOfAdd := ledger.FindFailedAdd(s.cmd, err)
 	wouldDecline := isOfAdd && s.mayDecline()
 	switch {
 	case wouldDecline && p.isUndecided(string(s.cmd.Ops[i].Key)):
 		p.fail(s, ErrUndecided)
+	case wouldDecline && s.expectsDebit && i == s.cmd.FirstAdd():
+		// The account has changed, so the next run chooses another amount.
+	case errors.As(err, new(*accounts.Violation)) && p.hasHoldChanged(ctx, s):
+		// The rules have seen a later state of the hold than the record was built from.
 	case wouldDecline && s.cmd.Decision == nil:
 		p.decline = newDecline(s, err)
 	case isFailedCheck(err):
@@ -99,6 +104,15 @@ func (p *Plan) settleRejection(s step, err error) {
 	default:
 		p.fail(s, err)
 	}
+}
+
+// hasHoldChanged reports whether a key that s assumes has been written since s was planned.
+func (p *Plan) hasHoldChanged(ctx context.Context, s step) bool {
+	x, stored := s.cmd.Decision, p.newReader(ctx)
+	return x != nil && slices.ContainsFunc(x.Assumed, func(key []byte) bool {
+		e, _ := stored.get(string(key)) // A key that cannot be read leaves the rejection as it is.
+		return e != nil && e.Seq >= x.AssumedSince
+	})
 }
 
 // settleReceipt records the outcome of a command that has appended its record.
@@ -110,14 +124,14 @@ func (p *Plan) settleReceipt(s step, rc ledger.Receipt) error {
 	if wasDeclined := rc.Count < uint64(len(s.cmd.Ops)); wasDeclined {
 		result.Record, result.Value, err = p.readRecordAt(key, rc.FirstSeq)
 	} else if s.record.Outcome == transfer.Applied {
-		result.Balances, err = p.readBalances(s.record, rc.FirstSeq)
+		result.Balances, err = p.readBalances(s.record, result.Entry)
 	}
 	if err != nil {
 		// Any other error would state that nothing was written.
 		return &nodeapi.Unavailable{Reason: nodeapi.OutcomeUnknown, Detail: "the transfer was decided, but its entries cannot be read"}
 	}
 
-	result.Outcome = result.Record.Outcome
+	result.Outcome, result.Reason = result.Record.Outcome, result.Record.Reason
 	p.Results[s.index] = result
 	return nil
 }
@@ -147,14 +161,19 @@ func (p *Plan) settleRedelivery(ctx context.Context, s step, cause error) (conti
 func (p *Plan) resultOf(r *transfer.Request, found transfer.Finding, stored *reader) Result {
 	e := stored.entries[found.Key]
 	result := Result{Outcome: found.Outcome, Entry: Entry{found.Key, e.Seq, e.Time, e.Principal}, Record: found.Record}
+	if found.Outcome == transfer.Conflict {
+		result.Reason = r.ExplainConflict(found.Key, found.Record)
+		return result
+	}
+	result.Reason = found.Record.Reason
 
-	isOwn := found.Outcome != transfer.Conflict && found.Record.Salt == r.Salt && e.Principal == p.caller.Principal()
+	isOwn := found.Record.Salt == r.Salt && e.Principal == p.caller.Principal()
 	if !isOwn || found.Record.IsRestored {
 		return result
 	}
 
 	if found.Outcome == transfer.AppliedBefore {
-		balances, err := p.readBalances(found.Record, e.Seq)
+		balances, err := p.readBalances(found.Record, result.Entry)
 		if err != nil {
 			return result // This outcome is true too, and needs no balances.
 		}

@@ -24,7 +24,7 @@ func (p *Plan) checkRules(cmd *ledger.Command) (Facts, error) {
 	}
 
 	w := accounts.Write{Ops: make([]accounts.Op, len(cmd.Ops)), IsBatch: cmd.IsBatch, Writer: p.describeWriter(cmd),
-		IsDecided: cmd.Decision != nil, IsReconciled: cmd.IsReconciled, FindRecord: p.findHoldRecord, FindBalance: p.findBalance}
+		IsDecided: cmd.Decision != nil, IsReconciled: cmd.IsReconciled, Find: p.findVersion, FindBalance: p.findBalance}
 	for i := range cmd.Ops {
 		w.Ops[i] = toRuleOp(&cmd.Ops[i])
 	}
@@ -104,7 +104,7 @@ func toRuleOp(op *ledger.WriteOp) accounts.Op {
 	return out
 }
 
-func (p *Plan) findHoldRecord(key string) (*transfer.Record, error) {
+func (p *Plan) findVersion(key string) (*accounts.Version, error) {
 	e, err := p.Ledger.Get([]byte(key), ledger.Selector{})
 	if errors.As(err, new(*ledger.NotFoundError)) {
 		return nil, nil
@@ -112,7 +112,7 @@ func (p *Plan) findHoldRecord(key string) (*transfer.Record, error) {
 	if err != nil {
 		return nil, err
 	}
-	return accounts.ParseHoldRecord(e.ContentType, e.Value), nil
+	return &accounts.Version{Seq: e.Seq, ContentType: e.ContentType, Value: e.Value}, nil
 }
 
 func (p *Plan) findBalance(key string) (*accounts.Balance, error) {

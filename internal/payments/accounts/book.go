@@ -52,6 +52,7 @@ type Line struct {
 	Prefix string `json:"prefix"`
 	Suffix string `json:"suffix,omitempty"`
 	Unit   string `json:"unit,omitempty"`
+	Scale  *int   `json:"scale,omitempty"` // see Book.ScaleOf
 	Min    Bound  `json:"min,omitempty"`
 	Max    Bound  `json:"max,omitempty"`
 }
@@ -123,6 +124,21 @@ func (b *Book) Account(key string) Account {
 		return Account{Unit: b.lookUp(owner).Unit, Min: "0"}
 	}
 	return b.lookUp(key)
+}
+
+// ScaleOf returns the number of decimal places with which the amounts of a unit are printed.
+func (b *Book) ScaleOf(unit string) (scale int, isSet bool) {
+	for i := range b.Lines {
+		if line := &b.Lines[i]; line.Unit == unit && line.Scale != nil {
+			return *line.Scale, true
+		}
+	}
+	return 0, false
+}
+
+// HasScales reports whether a unit of b has a scale.
+func (b *Book) HasScales() bool {
+	return slices.ContainsFunc(b.Lines, func(line Line) bool { return line.Scale != nil })
 }
 
 // lookUp takes each field from the most specific line that matches key and states that field.

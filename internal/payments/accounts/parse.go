@@ -21,6 +21,7 @@ const (
 	MaxLines         = 512
 	maxPrefixBytes   = 512 // also of a suffix
 	maxUnitBytes     = 64
+	MaxScale         = 38 // an amount has at most 39 digits
 	maxNames         = 64 // in terms_by, and in force_by
 )
 
@@ -67,6 +68,15 @@ func (b Book) Complete(earlier *Book) *Book {
 	if b.ForceBy == nil {
 		b.ForceBy = earlier.ForceBy
 	}
+
+	b.Lines = slices.Clone(b.Lines)
+	for i := range b.Lines {
+		line := &b.Lines[i]
+		scale, hadScale := earlier.ScaleOf(line.Unit)
+		if _, hasScale := b.ScaleOf(line.Unit); hadScale && !hasScale {
+			line.Scale = &scale
+		}
+	}
 	return &b
 }
 
@@ -112,7 +122,7 @@ func explainJSON(err error) string {
 		return `the document must be a JSON object with the fields "records" and "accounts"`
 	case errors.Is(e.Err, json.ErrUnknownName):
 		return fmt.Sprintf(`the field %s is unknown; a document has "records", "accounts", "decided_by", "terms_by", `+
-			`"force_by" and "version", and each line of "accounts" has "prefix", "suffix", "unit", "min" and "max"`, e.JSONPointer)
+			`"force_by" and "version", and each line of "accounts" has "prefix", "suffix", "unit", "scale", "min" and "max"`, e.JSONPointer)
 	case errors.Is(e.Err, errBound):
 		return fmt.Sprintf("the field %s %v", e.JSONPointer, errBound)
 	default:
@@ -195,6 +205,8 @@ func (l *Line) validate(i int) *Violation {
 		return fail(`states no "unit", "min" or "max"`)
 	case len(l.Unit) > maxUnitBytes || strings.ContainsFunc(l.Unit, isInvisible):
 		return fail(`has the unit %q, but a unit is a word of at most %d bytes`, l.Unit, maxUnitBytes)
+	case l.Scale != nil && (l.Unit == "" || *l.Scale < 0 || *l.Scale > MaxScale):
+		return fail(`has a "scale", which must be the number of decimal places of its "unit", from 0 to %d`, MaxScale)
 	case l.Min.IsSet() && l.Max.IsSet() && compare(string(l.Min), string(l.Max)) > 0:
 		return fail("has the minimum %s above its maximum %s", l.Min, l.Max)
 	}
@@ -214,6 +226,11 @@ func (b *Book) checkAgainstEarlierLines(i int) *Violation {
 			return Violate(RuleDocument, line.Prefix, "lines %d and %d can match one key, and give it the units %s and %s",
 				j+1, i+1, earlier.Unit, line.Unit)
 		}
+
+		scalesDiffer := line.Scale != nil && earlier.Scale != nil && *line.Scale != *earlier.Scale
+		if scalesDiffer && line.Unit == earlier.Unit {
+			return Violate(RuleDocument, line.Prefix, "lines %d and %d give the unit %s different scales", j+1, i+1, line.Unit)
+		}
 	}
 	return nil
 }
@@ -228,7 +245,7 @@ func (b *Book) CheckBase(current *Book, base string) error {
 		"read them again with scribe accounts show --json, and repeat your change")
 }
 
-// CheckChange returns a *Violation unless next keeps every account of b, and its unit. Otherwise a change
+// CheckChange returns a *Violation unless next keeps every account of b, its unit and its scale. Otherwise a change
 // could free a balance from the rules, or turn euros into dollars.
 func (b *Book) CheckChange(next *Book) error {
 	const remedy = "to do that, drop the book and declare it again"
@@ -246,6 +263,11 @@ func (b *Book) CheckChange(next *Book) error {
 		if old.Unit != "" && !slices.ContainsFunc(next.Lines, keepsUnit) {
 			return Violate(RuleChange, old.Prefix, "the new rules take the unit %s from accounts that end in %q; %s",
 				old.Unit, old.Suffix, remedy)
+		}
+
+		// Every earlier statement would show other amounts.
+		if scale, isSet := next.ScaleOf(old.Unit); old.Scale != nil && (!isSet || scale != *old.Scale) {
+			return Violate(RuleChange, old.Prefix, "the new rules change the scale of %s, which is %d; %s", old.Unit, *old.Scale, remedy)
 		}
 	}
 	return nil

@@ -11,10 +11,10 @@ import (
 )
 
 // CheckRecord returns the first rule that a valid record under a key of b breaks, or nil. If the record
-// is a closing, reservation is the record under [ReservationKey], or nil if there is none.
+// follows a reservation, hold is the state under its transfer.Record.HoldKey, or nil if there is none.
 //
 // It checks neither that the record's adds follow it, nor that its key is new.
-func (b *Book) CheckRecord(key string, r, reservation *transfer.Record) *Violation {
+func (b *Book) CheckRecord(key string, r *transfer.Record, hold *Hold) *Violation {
 	if v := b.checkRecordKey(key, r); v != nil {
 		return v
 	}
@@ -22,8 +22,8 @@ func (b *Book) CheckRecord(key string, r, reservation *transfer.Record) *Violati
 		return nil // It moves nothing.
 	}
 
-	if r.IsClosing() {
-		if v := checkClosing(key, r, reservation); v != nil {
+	if FollowsReservation(r) {
+		if v := b.checkLaterStep(key, r, hold); v != nil {
 			return v
 		}
 	}
@@ -86,11 +86,6 @@ func needsConversion(feature string) string {
 	return `only a book that the node decides has ` + feature + `; an admin converts a book by adding "decided_by":"node" to its rules`
 }
 
-// ReservationKey returns the key of the reservation that a closing under key belongs to.
-func ReservationKey(key string) (_ string, isClosingKey bool) {
-	return strings.CutSuffix(key, transfer.CloseSuffix)
-}
-
 func (b *Book) checkRecordKey(key string, r *transfer.Record) *Violation {
 	_, isClosingKey := ReservationKey(key)
 	switch {
@@ -106,27 +101,11 @@ func (b *Book) checkRecordKey(key string, r *transfer.Record) *Violation {
 	return nil
 }
 
-func checkClosing(key string, closing, reservation *transfer.Record) *Violation {
-	if reservation == nil || !reservation.OpensHold() {
-		return Violate(RuleHold, key, "no hold was reserved under this id")
-	}
-
-	want, err := reservation.ClosingAdds(closing.Payments())
-	if err != nil {
-		return Violate(RuleHold, key, "%v", err)
-	}
-	if !slices.Equal(closing.Adds, want) {
-		return Violate(RuleHold, key, "the record must release all %v that %q has reserved, and return what it does not pay",
-			reservation.Reserved(), reservation.Payer())
-	}
-	return nil
-}
-
 // checkAdd checks an add that the caller has chosen. Only the bound in the add's direction counts, so an
 // account that is below its minimum can still be credited.
 func (b *Book) checkAdd(add *transfer.Add) *Violation {
 	if strings.HasSuffix(add.Key, transfer.HeldSuffix) {
-		return Violate(RuleHold, add.Key, "only the reservation, the capture and the void of a hold change a held amount")
+		return Violate(RuleHold, add.Key, "only the steps of a hold change a held amount")
 	}
 
 	account := b.Account(add.Key)

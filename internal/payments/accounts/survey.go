@@ -19,7 +19,7 @@ type Survey struct {
 	Earlier *Book // the version that Book replaces, whose keys already keep the rules; may be nil
 
 	totals   map[string]*Total
-	unclosed map[string]bool // the reservations whose closing has not been seen yet
+	unclosed map[string]*Hold // those that have money left, as far as their keys have been seen
 }
 
 // A Total describes the accounts of one unit.
@@ -98,18 +98,26 @@ func (s *Survey) count(account Account, balance Balance, isHeld bool) {
 func (s *Survey) visitRecord(op *Op) error {
 	record := ParseHoldRecord(op.ContentType, op.Value)
 	reservationKey, isClosingKey := ReservationKey(op.Key)
+	tallied, isTallyKey := strings.CutSuffix(op.Key, transfer.TallySuffix)
 	switch {
 	case op.Key == s.Book.RulesKey():
 		return Violate(RuleOpeningState, op.Key, "the book's rules need this key; delete its value")
-	case isClosingKey && !s.unclosed[reservationKey]:
+	case isClosingKey && s.unclosed[reservationKey] == nil:
 		return Violate(RuleOpeningState, op.Key, "keys that end in %s are for holds; move this value", transfer.CloseSuffix)
 	case isClosingKey:
 		delete(s.unclosed, reservationKey)
 	case record != nil && record.OpensHold():
 		if s.unclosed == nil {
-			s.unclosed = make(map[string]bool)
+			s.unclosed = make(map[string]*Hold)
 		}
-		s.unclosed[op.Key] = true
+		s.unclosed[op.Key] = NewHold(op.Seq, record)
+	case isTallyKey && s.unclosed[tallied] != nil:
+		// A hold that partial captures have used up does not prevent a drop, so it must not prevent the next book.
+		hold := s.unclosed[tallied]
+		hold.setTally(&Version{Seq: op.Seq, ContentType: op.ContentType, Value: op.Value})
+		if hold.Basis().Amount.Sign() == 0 {
+			delete(s.unclosed, tallied)
+		}
 	}
 	return nil
 }

@@ -16,10 +16,10 @@ const (
 	RuleBalanced      Rule = "balanced"       // the adds sum to 0 in each unit
 	RuleMinimum       Rule = "minimum"        // a debit states or keeps its account's minimum
 	RuleMaximum       Rule = "maximum"        // a credit states or keeps its account's maximum
-	RuleHold          Rule = "hold"           // only holds change held amounts, and a closing matches its reservation
+	RuleHold          Rule = "hold"           // only holds change held amounts, and each step matches its hold
 	RuleBookRequired  Rule = "book_required"  // a hold is in a book
 	RuleExpiryPaused  Rule = "expiry_paused"  // no hold expires while captures may be missing
-	RuleDecidedBy     Rule = "decided_by"     // terms and force need a book that the node decides, where only it stores records
+	RuleDecidedBy     Rule = "decided_by"     // terms, force and steps need a book that the node decides, where only it stores records
 	RuleTerms         Rule = "terms"          // a transfer keeps the terms, and no account with held money is closed or deleted
 	RuleTermsBy       Rule = "terms_by"       // only the named access keys and admins change terms
 	RuleForceBy       Rule = "force_by"       // only the named access keys and admins force a debit

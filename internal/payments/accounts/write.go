@@ -20,9 +20,8 @@ type Write struct {
 	IsDecided bool
 	// IsReconciled indicates a write that repeats the entries of a lost region.
 	IsReconciled bool
-	// FindRecord returns the live record under a key, or nil if there is none. It is called for each closing
-	// whose reservation is not among Ops. A reservation never changes, so any state that has it will do.
-	FindRecord func(key string) (*transfer.Record, error)
+	// Find reads the state of each hold that Ops continue.
+	Find Finder
 	// FindBalance returns the live version of an account, or nil. It is nil in the check of stored entries,
 	// which then skips the rules that need it.
 	FindBalance func(key string) (*Balance, error)
@@ -37,6 +36,7 @@ type Balance struct {
 // An Op is a put, a delete or an add.
 type Op struct {
 	Key         string
+	Seq         uint64 // only for a Survey
 	IsDelete    bool
 	Add         *transfer.Add // nil unless the op is an add
 	ContentType string
@@ -65,7 +65,7 @@ const (
 	ZeroBalance
 	// WithinLimits is for every add in a book that the node decides.
 	WithinLimits
-	// Unchanged is for an account that Write.FindBalance has read. The write needs a new check if that changes.
+	// Unchanged is for an account whose balance or hold the check has read. The write needs a new check if that changes.
 	Unchanged
 	// MarkedRestored is for a reconciled decline, whose reason need not hold at its new seq.
 	MarkedRestored
@@ -83,7 +83,7 @@ func (d Demand) Violation(key string) *Violation {
 }
 
 // CheckWrite returns the conditions that the node must add to w. It returns a *Violation if w breaks a
-// rule whatever the state of its keys, and otherwise only an error of w.FindRecord or w.FindBalance.
+// rule whatever the state of its keys, and otherwise only an error of w.Find or w.FindBalance.
 func (t *Table) CheckWrite(w Write) ([]Demand, error) {
 	c := writeCheck{Write: w}
 	for c.next < len(w.Ops) {
@@ -107,7 +107,8 @@ type writeCheck struct {
 	Write
 	next    int // the first op that has not been consumed
 	demands []Demand
-	records map[string]*transfer.Record // of the consumed ops
+	records map[string]bool  // the keys of the consumed records
+	holds   map[string]*Hold // the holds that those have opened or continued
 }
 
 // findOp returns the index of the first op on key from op first on, or first if there is none.
@@ -254,28 +255,29 @@ func (c *writeCheck) checkTransfer(b *Book, i int) (*Violation, error) {
 	}
 
 	// Conditions see only the state before the write, so they would let a key be written twice.
-	if c.records[key] != nil {
+	if c.records[key] {
 		return Violate(RuleRecordOnce, key, "the write has two records under this key"), nil
 	}
 	if c.records == nil {
-		c.records = make(map[string]*transfer.Record, 1)
+		c.records = make(map[string]bool, 1)
 	}
-	c.records[key] = r
+	c.records[key] = true
 
 	kind := NeverWritten
-	var reservation *transfer.Record
-	if reservationKey, isClosingKey := ReservationKey(key); isClosingKey {
-		var err error
-		if reservation, err = c.findReservation(reservationKey); err != nil {
-			return nil, err
-		}
+	if _, isClosingKey := ReservationKey(key); isClosingKey {
 		kind = Absent
 	}
 	c.demand(i, kind)
 
-	if v := cmp.Or(c.checkWriter(b, i, r), b.CheckRecord(key, r, reservation)); v != nil {
+	hold, err := c.findHold(key, r)
+	if err != nil {
+		return nil, err
+	}
+	if v := cmp.Or(c.checkWriter(b, i, r), b.CheckRecord(key, r, hold)); v != nil {
 		return v, nil
 	}
+	c.updateHold(key, r, hold)
+
 	if v := c.consumeData(key, r, kind); v != nil {
 		return v, nil
 	}
@@ -351,11 +353,31 @@ func parseRecord(b *Book, op *Op) (*transfer.Record, *Violation) {
 	return r, nil
 }
 
-func (c *writeCheck) findReservation(key string) (*transfer.Record, error) {
-	if r := c.records[key]; r != nil {
-		return r, nil
+// findHold returns the state of the hold that the record under a key continues, or nil.
+func (c *writeCheck) findHold(key string, r *transfer.Record) (*Hold, error) {
+	if !FollowsReservation(r) {
+		return nil, nil
 	}
-	return c.FindRecord(key)
+	if hold := c.holds[r.HoldKey(key)]; hold != nil {
+		return hold, nil
+	}
+	return c.Find.ReadHold(r.HoldKey(key))
+}
+
+// updateHold keeps the state that a record leaves, for the later records of the write.
+func (c *writeCheck) updateHold(key string, r *transfer.Record, hold *Hold) {
+	if r.OpensHold() {
+		hold = NewHold(0, r)
+	}
+	if hold == nil {
+		return
+	}
+
+	hold.Apply(r)
+	if c.holds == nil {
+		c.holds = make(map[string]*Hold, 1)
+	}
+	c.holds[r.HoldKey(key)] = hold
 }
 
 func (c *writeCheck) consumeData(key string, r *transfer.Record, kind DemandKind) *Violation {
@@ -377,7 +399,13 @@ func (c *writeCheck) consumeAdds(b *Book, key string, r *transfer.Record) *Viola
 		return nil
 	}
 
-	for n, want := range r.Adds {
+	// Every step of the hold adds to the same two keys. A decided transfer has assumptions about the hold's own
+	// keys instead, so that the holds of one account do not make each other stale.
+	if FollowsReservation(r) && b.IsDecidedByNode() && !c.IsDecided {
+		c.demand(c.next, Unchanged)
+	}
+
+	for n, want := range r.EntryAdds(key) {
 		want.Force = false // Only the record states it.
 		isPresent := c.next < len(c.Ops) && c.Ops[c.next].Add != nil && *c.Ops[c.next].Add == want
 		if !isPresent {

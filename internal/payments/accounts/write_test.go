@@ -68,8 +68,11 @@ func checkBatch(t testing.TB, ops []Op) ([]Demand, error) {
 		"transfers/declined": new(declined(reservation)),
 		"transfers/paid":     new(applied(debit(child, "50"), credit(bob, "50"))),
 	}
-	return table.CheckWrite(Write{Ops: ops, IsBatch: true, FindRecord: func(key string) (*transfer.Record, error) {
-		return stored[key], nil
+	return table.CheckWrite(Write{Ops: ops, IsBatch: true, Find: func(key string) (*Version, error) {
+		if stored[key] == nil {
+			return nil, nil
+		}
+		return &Version{ContentType: integer.TransferContentType, Value: stored[key].Encode()}, nil
 	}})
 }
 

@@ -107,3 +107,9 @@ func (x Int) Big() *big.Int {
 }
 
 func (x Int) String() string { return string(x.Append(nil)) }
+
+// FormatScaled returns an amount in the smallest unit with scale decimal places, such as 12.50 for 1250 and 2.
+func FormatScaled(amount *big.Int, scale int) string {
+	divisor := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(scale)), nil)
+	return new(big.Rat).SetFrac(amount, divisor).FloatString(scale)
+}

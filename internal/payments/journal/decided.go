@@ -15,7 +15,7 @@ import (
 // This file has the checks that apply only to a book that the node decides.
 
 // checkDecision checks who has written the valid record in e, and the reason of a decline.
-func (c *RuleCheck) checkDecision(book *accounts.Book, e *Entry, r *transfer.Record) error {
+func (c *RuleCheck) checkDecision(book *accounts.Book, e *Entry, r *transfer.Record, hold *accounts.Hold) error {
 	isRestored := r.Outcome == transfer.Declined && r.IsRestored
 	if isRestored || slices.ContainsFunc(r.Adds, func(add transfer.Add) bool { return add.Force }) {
 		writer, err := c.findWriter(e)
@@ -38,17 +38,17 @@ func (c *RuleCheck) checkDecision(book *accounts.Book, e *Entry, r *transfer.Rec
 	case isRestored:
 		c.notes.Gaps.addRestored(book.Records, e.Seq)
 	default:
-		return c.checkDecline(book, e, r)
+		return c.checkDecline(book, e, r, hold)
 	}
 	return nil
 }
 
 // checkDecline compares the reason of a declined record with the decision at its seq.
-func (c *RuleCheck) checkDecline(book *accounts.Book, e *Entry, r *transfer.Record) error {
+func (c *RuleCheck) checkDecline(book *accounts.Book, e *Entry, r *transfer.Record, hold *accounts.Hold) error {
 	// A request that breaks a rule leaves its id open. This also ensures that all its accounts are the book's.
 	asApplied := *r
 	asApplied.Outcome, asApplied.Reason = transfer.Applied, nil
-	if v := book.CheckRecord(e.Key, &asApplied, nil); v != nil {
+	if v := book.CheckRecord(e.Key, &asApplied, hold); v != nil {
 		c.breach(e, accounts.Violate(accounts.RuleDecline, e.Key, "this transfer cannot have an outcome: %v", v))
 		return nil
 	}

@@ -40,9 +40,10 @@ type RuleCheck struct {
 	rules    map[string]uint64 // the seq of each book's rules, by its records prefix
 	notes    Notes
 	journal  *Journal
-	holds    map[string]*transfer.Record // the open reservations that were replayed, without their data
-	awaiting *Entry                      // the record whose data must come next, or nil
-	breached *Entry                      // the last entry that was reported
+	holds    map[string]*accounts.Hold // the open holds of the replayed records
+	tally    *expectedTally            // nil unless the last record is a step whose tally has not come yet
+	awaiting *Entry                    // the record whose data must come next, or nil
+	breached *Entry                    // the last entry that was reported
 }
 
 // Notes are what a later check needs to know about the checked entries, besides the books. An audit stores
@@ -74,7 +75,7 @@ func (c *RuleCheck) Notes() Notes { return c.notes }
 // forgetState discards what the check knows about accounts, which may change freely outside a book.
 func (c *RuleCheck) forgetState() {
 	c.journal = New(ruleScope{c}, ruleScope{c})
-	c.holds = make(map[string]*transfer.Record)
+	c.holds = make(map[string]*accounts.Hold)
 }
 
 // Books returns the seqs of the entries that store the current books, in ascending order.
@@ -87,6 +88,12 @@ func (c *RuleCheck) Add(e *Entry) error {
 		isData, err := c.checkData(e)
 		if isData || err != nil {
 			return err
+		}
+	}
+
+	if c.tally != nil && e.Seq >= c.tally.seq {
+		if isTally := c.checkTally(e); isTally {
+			return nil
 		}
 	}
 
@@ -146,6 +153,10 @@ func (c *RuleCheck) Finish(size uint64) (next uint64) {
 		c.reportMissingData(c.awaiting)
 	case open != nil && open.endSeq() > size:
 		return open.record.Seq
+	case c.tally != nil && c.tally.seq >= size:
+		return c.tally.record.Seq
+	case c.tally != nil:
+		c.reportMissingTally()
 	}
 	c.journal.CloseTransfer()
 	return size
@@ -302,48 +313,30 @@ func (c *RuleCheck) checkRecord(book *accounts.Book, e *Entry) error {
 		return nil
 	}
 
-	reservation, err := c.takeReservation(e)
+	if c.tally != nil {
+		c.reportMissingTally()
+	}
+
+	hold, err := c.findHold(e, record)
 	if err != nil {
 		return err
 	}
-	c.breach(e, book.CheckRecord(e.Key, record, reservation))
+	c.breach(e, book.CheckRecord(e.Key, record, hold))
 	if err := c.checkKeyIsNew(e, e); err != nil {
 		return err
 	}
 	if book.IsDecidedByNode() {
-		if err := c.checkDecision(book, e, record); err != nil {
+		if err := c.checkDecision(book, e, record, hold); err != nil {
 			return err
 		}
 	}
 
-	if record.OpensHold() {
-		withoutData := *record
-		withoutData.Data = nil
-		c.holds[e.Key] = &withoutData
-	}
+	c.updateHold(e, record, hold)
 	if record.HasSubject {
 		c.awaiting = e
 	}
 	c.journal.Post(e)
 	return nil
-}
-
-// takeReservation returns the record that e closes, or nil.
-func (c *RuleCheck) takeReservation(e *Entry) (*transfer.Record, error) {
-	key, isClosingKey := accounts.ReservationKey(e.Key)
-	if !isClosingKey {
-		return nil, nil
-	}
-	if reservation := c.holds[key]; reservation != nil {
-		delete(c.holds, key)
-		return reservation, nil
-	}
-
-	previous, err := c.history.Previous(key, e.Seq)
-	if previous == nil {
-		return nil, err
-	}
-	return previous.Record(), nil
 }
 
 // checkKeyIsNew checks the rule record_once for e, which is a record or its data.

@@ -69,7 +69,7 @@ func ParseList(body []byte) (*List, error) {
 	})
 
 	// Generated clients send the unused arrays of either form, so an empty one indicates nothing.
-	p.list.IsSingle = single.Key != "" || len(single.Adds) > 0 || single.Hold != nil || single.Data != nil || single.Subject != ""
+	p.list.IsSingle = single.Key != "" || len(single.Adds) > 0 || single.Hold != nil || single.Sweep != nil || single.Data != nil || single.Subject != ""
 	switch {
 	case err != nil:
 		return nil, err
@@ -200,6 +200,9 @@ func (p *listParser) readRequestField(r *Request, name string) (err error) {
 	case "hold":
 		r.Hold = new(Hold)
 		return p.readFields(`"hold"`, func(name string) error { return p.readHoldField(r, name) })
+	case "sweep":
+		r.Sweep = new(SweepRequest)
+		return p.readFields(`"sweep"`, func(name string) error { return p.readSweepField(r.Sweep, name) })
 	case "data":
 		data, err := p.readValue()
 		if err != nil {
@@ -215,7 +218,7 @@ func (p *listParser) readRequestField(r *Request, name string) (err error) {
 	case "salt":
 		r.Salt, err = p.readText(`"salt"`)
 	default:
-		return fmt.Errorf(`the field %.50q is unknown; a transfer has "key", "adds", "hold", "data", "subject" and "salt"`, name)
+		return fmt.Errorf(`the field %.50q is unknown; a transfer has "key", "adds", "hold", "sweep", "data", "subject" and "salt"`, name)
 	}
 	return err
 }
@@ -273,6 +276,18 @@ func (p *listParser) readHoldField(r *Request, name string) (err error) {
 		r.Hold.Action, err = p.readText(`"action"`)
 	case "timeout":
 		r.Hold.Timeout, err = p.readNumber(name)
+	case "step":
+		r.Hold.Step, err = p.readText(`"step"`)
+		if err == nil && r.Hold.Step == "" {
+			// The caller may have lost the id, and the capture would close the hold.
+			return errors.New(`"step" is empty; omit it for the final capture`)
+		}
+	case "amount":
+		r.Amount, err = p.readNumber(name)
+	case "exceed":
+		r.Exceeds, err = p.readFlag(name)
+	case "force":
+		r.Forces, err = p.readFlag(name)
 	case "unix_time":
 		text, _ := p.readNumber(name) // Any other value is no time either.
 		r.UnixTime, err = strconv.ParseInt(text, 10, 64)
@@ -280,7 +295,21 @@ func (p *listParser) readHoldField(r *Request, name string) (err error) {
 			return errors.New(`"unix_time" must be a positive whole number of seconds`)
 		}
 	default:
-		return fmt.Errorf(`the field %.50q is unknown; a hold has "action", "timeout" and "unix_time"`, name)
+		return fmt.Errorf(`the field %.50q is unknown; a hold has "action", "timeout", "step", "amount", "exceed", "force" and "unix_time"`, name)
+	}
+	return err
+}
+
+func (p *listParser) readSweepField(s *SweepRequest, name string) (err error) {
+	switch name {
+	case "from":
+		s.From, err = p.readText("a key")
+	case "to":
+		s.To, err = p.readText("a key")
+	case "up_to":
+		s.UpTo, err = p.readNumber(name)
+	default:
+		return fmt.Errorf(`the field %.50q is unknown; a sweep has "from", "to" and "up_to"`, name)
 	}
 	return err
 }
@@ -338,9 +367,13 @@ func (r *Request) AppendJSON(b []byte) []byte {
 	if r.Hold != nil {
 		hold, _ := json.Marshal(struct {
 			Hold
-			UnixTime int64 `json:"unix_time,omitzero"`
-		}{*r.Hold, r.UnixTime})
+			HoldOptions
+		}{*r.Hold, r.HoldOptions})
 		b = append(append(b, `,"hold":`...), hold...)
+	}
+	if r.Sweep != nil {
+		sweep, _ := json.Marshal(r.Sweep)
+		b = append(append(b, `,"sweep":`...), sweep...)
 	}
 	if r.Data != nil {
 		b = append(append(b, `,"data":`...), r.Data...)

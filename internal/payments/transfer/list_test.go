@@ -96,11 +96,11 @@ func FuzzParseList(f *testing.F) {
 			if err != nil || !reflect.DeepEqual(again.Requests, []Request{r}) {
 				t.Fatalf("%s is decoded as %+v, %v", r.AppendJSON(nil), again, err)
 			}
-			if r.IsClosing() {
+			if r.FollowsReservation() || r.Sweep != nil {
 				continue
 			}
 
-			record, _ := r.NewRecord(nil)
+			record, _ := r.NewRecord(Basis{})
 			reason := Reason{Code: "key_not_found", Key: r.Adds[0].Key}
 			declined := Decline(record.Encode(), reason)
 			parsed, err := Parse(MarkRestored(declined))

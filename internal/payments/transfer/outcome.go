@@ -28,7 +28,7 @@ type Finding struct {
 	Outcome string
 	Key     string  // of the value that gives the outcome
 	Record  *Record // that value; nil if it is foreign
-	// Reservation is the applied record under the key of a closing, or nil.
+	// Reservation is the applied reservation that the request follows, or nil.
 	Reservation *Record
 }
 
@@ -46,28 +46,52 @@ func (r *Request) FindOutcome(values Reader) (Finding, error) {
 		found.Outcome = Declined
 	case isHoldDeclined && r.Action() == Reserve && record.IsEarlyVoid():
 		found.Outcome = Declined // The void could not know the content of its reservation.
-	case !r.IsClosing():
+	case !r.FollowsReservation():
 		return r.compare(found, values)
 	case record != nil && record.OpensHold():
-		return r.findClosing(record, values)
+		return r.findLaterStep(record, values)
 	}
 	return found, nil
 }
 
-func (r *Request) findClosing(reservation *Record, values Reader) (Finding, error) {
-	closing, isLive, err := values.ReadRecord(r.RecordKey())
-	if !isLive || err != nil {
-		return Finding{Reservation: reservation}, err
+// findLaterStep returns the outcome of a request that follows an applied reservation.
+func (r *Request) findLaterStep(reservation *Record, values Reader) (Finding, error) {
+	// No step follows the closing. If it were read last, a step that has just preceded it could pass for a conflict.
+	found := Finding{Reservation: reservation}
+	for _, key := range r.OutcomeKeys()[1:] {
+		record, isLive, err := values.ReadRecord(key)
+		if err != nil {
+			return Finding{}, err
+		}
+		if isLive {
+			found.Outcome, found.Key, found.Record = Conflict, key, record
+		}
 	}
-	return r.compare(Finding{Outcome: Conflict, Key: r.RecordKey(), Record: closing, Reservation: reservation}, values)
+
+	if found.Key != r.RecordKey() {
+		return found, nil
+	}
+	return r.compare(found, values)
+}
+
+// ExplainConflict returns the reason of a conflict with the value under a key, which is nil if it is foreign. It
+// returns nil unless that value has closed r's hold.
+func (r *Request) ExplainConflict(key string, stored *Record) *Reason {
+	switch {
+	case stored == nil || !stored.IsClosing() || key != r.Key+CloseSuffix:
+		return nil
+	case stored.IsCapture():
+		return &Reason{Code: HoldCaptured}
+	case stored.IsExpiry():
+		return &Reason{Code: HoldExpired}
+	}
+	return &Reason{Code: HoldVoided}
 }
 
 // compare returns a conflict, with the outcome of its record instead if that has the same content as r.
 func (r *Request) compare(conflict Finding, values Reader) (Finding, error) {
 	stored := conflict.Record
-	own, err := r.NewRecord(conflict.Reservation)
-	exceedsHold := err != nil // No stored closing can have such payments.
-	if stored == nil || exceedsHold || !isSameHold(stored.Hold, own.Hold) || !isSameMoney(stored.Adds, own.Adds) {
+	if stored == nil || r.RequestedAdds(stored) == nil {
 		return conflict, nil
 	}
 
@@ -84,7 +108,23 @@ func (r *Request) compare(conflict Finding, values Reader) (Finding, error) {
 	return found, nil
 }
 
-func isSameHold(a, b *Hold) bool { return a == b || (a != nil && b != nil && *a == *b) }
+// RequestedAdds returns the adds that r would have given a stored record, with r's bounds. It returns nil unless
+// that record is of r's kind, and has the accounts and the amounts that r states.
+func (r *Request) RequestedAdds(stored *Record) []Add {
+	basis, isSameKind := r.BasisOf(stored)
+	if !isSameKind {
+		return nil
+	}
+
+	// The permission for an excess is like a bound, and no part of the content.
+	permitted := *r
+	permitted.Exceeds = true
+	adds, err := permitted.newAdds(basis)
+	if err != nil || !isSameMoney(stored.Adds, adds) {
+		return nil
+	}
+	return adds
+}
 
 // isSameMoney reports whether two lists have the same keys and amounts, and differ at most in the order of
 // adds to different keys.

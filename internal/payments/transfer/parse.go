@@ -37,12 +37,18 @@ func Parse(value []byte) (*Record, error) {
 	if hold := fields["hold"]; hold != nil {
 		r.Hold = p.hold(hold)
 	}
+	if sweep := fields["sweep"]; sweep != nil {
+		r.Sweep = &Sweep{UpTo: p.number(p.object(sweep, "sweep"), "up_to")}
+	}
 	if reason := fields["reason"]; reason != nil {
 		r.Reason = p.reason(reason)
 	}
 
 	if err := cmp.Or(p.err, r.check()); err != nil {
 		return r, err
+	}
+	if r.Sweep != nil {
+		return r, r.checkSweep()
 	}
 	return r, r.checkHold()
 }
@@ -184,7 +190,10 @@ func (p *parser) reason(text []byte) *Reason {
 
 func (p *parser) hold(text []byte) *Hold {
 	fields := p.object(text, "hold")
-	hold := &Hold{Timeout: p.number(fields, "timeout")}
+	hold := &Hold{Timeout: p.number(fields, "timeout"), Step: p.text(fields, "step")}
 	hold.Action = p.requiredText(fields, "action")
+	if fields["step"] != nil && hold.Step == "" {
+		p.fail("the id of its step is empty")
+	}
 	return hold
 }

@@ -7,6 +7,7 @@ import (
 	"math/big"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/payments/integer"
 	"github.com/scribe-ledger/scribe/internal/payments/terms"
@@ -34,7 +35,8 @@ const (
 // A Record is the stored form of a transfer. Encode it with Encode, and decode it with Parse.
 type Record struct {
 	Outcome    string          `json:"outcome"`
-	Hold       *Hold           `json:"hold,omitempty"` // nil for an ordinary transfer
+	Hold       *Hold           `json:"hold,omitempty"`  // nil for an ordinary transfer
+	Sweep      *Sweep          `json:"sweep,omitempty"` // likewise
 	Adds       []Add           `json:"adds"`
 	Reason     *Reason         `json:"reason,omitempty"`
 	Data       json.RawMessage `json:"data,omitempty"` // nil for null
@@ -176,3 +178,8 @@ func toBig(number string) *big.Int {
 	n, _ := new(big.Int).SetString(number, 10) // Parse has checked it.
 	return n
 }
+
+// isNegative reports whether an integer in its shortest form is below 0.
+func isNegative(number string) bool { return strings.HasPrefix(number, "-") }
+
+func negate(n *big.Int) string { return new(big.Int).Neg(n).String() }

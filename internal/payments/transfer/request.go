@@ -22,17 +22,26 @@ const (
 	maxHoldKeyBytes = MaxKeyBytes - len(CloseSuffix+DataSuffix)
 )
 
-// A Request asks the node to decide a transfer or a step of a hold. Its methods, except for Validate, need
+// A Request asks the node to decide a transfer, a sweep or a step of a hold. Its methods, except for Validate, need
 // a valid request.
 type Request struct {
 	Key string // of the record, or of a hold's reservation
 	// Adds has a reservation's debit, a capture's payments, or all adds of a transfer.
-	Adds     []Add
-	Hold     *Hold           // nil for an ordinary transfer; its action can be Expire
-	UnixTime int64           // the caller's clock, for an expiry; 0 if it is not stated
-	Data     json.RawMessage // valid JSON without lone surrogates, or nil for null; see CleanData
-	Subject  string
-	Salt     string
+	Adds []Add
+	Hold *Hold // nil for an ordinary transfer; its action can be Expire
+	HoldOptions
+	Sweep   *SweepRequest
+	Data    json.RawMessage // valid JSON without lone surrogates, or nil for null; see CleanData
+	Subject string
+	Salt    string
+}
+
+// HoldOptions are the fields of a request's hold that its record does not store there.
+type HoldOptions struct {
+	UnixTime int64  `json:"unix_time,omitzero"` // the caller's clock, for an expiry; 0 if it is not stated
+	Amount   string `json:"amount,omitzero"`    // of an increase
+	Exceeds  bool   `json:"exceed,omitzero"`    // a final capture may take more than is left
+	Forces   bool   `json:"force,omitzero"`     // an increase or an excess is a forced debit; it implies Exceeds
 }
 
 // NewSalt returns the salt of a new call.
@@ -75,15 +84,52 @@ func (r *Request) Action() string {
 // IsVoid reports whether r is a void or an expiry.
 func (r *Request) IsVoid() bool { return r.Action() == Void || r.Action() == Expire }
 
-// IsClosing reports whether r is a capture, a void or an expiry.
-func (r *Request) IsClosing() bool { return r.IsVoid() || r.Action() == Capture }
+// IsStep reports whether r is an increase or a partial capture.
+func (r *Request) IsStep() bool { return r.Hold != nil && r.Hold.Step != "" }
+
+// IsClosing reports whether r is a final capture, a void or an expiry.
+func (r *Request) IsClosing() bool { return r.IsVoid() || (r.Action() == Capture && !r.IsStep()) }
+
+// FollowsReservation reports whether r is a step of a hold other than its reservation.
+func (r *Request) FollowsReservation() bool { return r.IsStep() || r.IsClosing() }
 
 // RecordKey returns the key of r's record, unless r becomes an early void.
 func (r *Request) RecordKey() string {
-	if r.IsClosing() {
+	switch {
+	case r.IsStep():
+		return r.Key + StepInfix + r.Hold.Step
+	case r.IsClosing():
 		return r.Key + CloseSuffix
 	}
 	return r.Key
+}
+
+// OutcomeKeys returns the keys whose values can give r its outcome.
+func (r *Request) OutcomeKeys() []string {
+	switch {
+	case r.IsStep():
+		return []string{r.Key, r.Key + CloseSuffix, r.RecordKey()}
+	case r.IsClosing():
+		return []string{r.Key, r.RecordKey()}
+	}
+	return []string{r.Key}
+}
+
+// Accounts returns the accounts that r names. The payer of a hold is only in its reservation.
+func (r *Request) Accounts() []string {
+	if r.Sweep != nil {
+		return []string{r.Sweep.From, r.Sweep.To}
+	}
+	return Keys(r.Adds)
+}
+
+// Keys returns the key of each add.
+func Keys(adds []Add) []string {
+	keys := make([]string, len(adds))
+	for i := range adds {
+		keys[i] = adds[i].Key
+	}
+	return keys
 }
 
 // DataKey returns the key of r's data, if r has a subject.
@@ -96,43 +142,6 @@ func (r *Request) WrappedData() []byte {
 		return []byte(`{"data":null}`)
 	}
 	return fmt.Appendf(nil, `{"data":%s}`, r.Data)
-}
-
-// NewRecord returns the record that applies r. A closing needs the applied record under r.Key, and can fail
-// with ErrAboveHold.
-func (r *Request) NewRecord(reservation *Record) (_ *Record, err error) {
-	record := &Record{Outcome: Applied, Hold: r.recordedHold(), Adds: r.Adds, HasSubject: r.Subject != "", Salt: r.Salt}
-	if !record.HasSubject {
-		record.Data = r.Data
-	}
-	if r.Action() == Expire {
-		record.Data = json.RawMessage(ExpiryData)
-	}
-
-	switch {
-	case r.Action() == Reserve:
-		record.Adds = ReservationAdds(r.Adds[0])
-	case r.IsClosing():
-		record.Adds, err = reservation.ClosingAdds(r.Adds)
-	}
-	if err != nil {
-		return nil, err
-	}
-	return record, nil
-}
-
-// NewEarlyVoid returns the record of a void whose reservation has not arrived.
-func (r *Request) NewEarlyVoid() *Record {
-	record := NewEarlyVoid()
-	record.Data, record.Salt = r.Data, r.Salt
-	return &record
-}
-
-func (r *Request) recordedHold() *Hold {
-	if r.Action() == Expire {
-		return &Hold{Action: Void}
-	}
-	return r.Hold
 }
 
 // Validate returns the reason why r is invalid, or nil. The numbers of its adds must be in their shortest
@@ -152,6 +161,12 @@ func (r *Request) Validate() error {
 		if err := r.checkAdd(&r.Adds[i]); err != nil {
 			return err
 		}
+	}
+	if err := r.checkHoldFields(); err != nil {
+		return err
+	}
+	if r.Sweep != nil {
+		return r.checkSweep()
 	}
 	return r.checkAction()
 }
@@ -175,6 +190,8 @@ func (r *Request) checkKey() error {
 		return fmt.Errorf("its key %q ends in %s; give the key of the reservation", r.Key, CloseSuffix)
 	case r.Hold != nil && len(r.Key) > maxHoldKeyBytes:
 		return fmt.Errorf("the key %.50q has more than %d bytes", r.Key, maxHoldKeyBytes)
+	case r.IsStep() && len(r.RecordKey()) > maxHoldKeyBytes:
+		return fmt.Errorf("the key %.50q and the id of its step have more than %d bytes", r.Key, maxHoldKeyBytes-len(StepInfix))
 	case len(longestKey) > MaxKeyBytes:
 		return fmt.Errorf("the key %.50q has more than %d bytes", longestKey, MaxKeyBytes)
 	}
@@ -197,7 +214,7 @@ func (r *Request) checkAdd(add *Add) error {
 		return fmt.Errorf("the amount of %q is missing, or is not a signed 128-bit integer", add.Key)
 	case add.Min != "" && add.Max != "" && toBig(add.Min).Cmp(toBig(add.Max)) > 0:
 		return fmt.Errorf("the minimum of %q exceeds its maximum", add.Key)
-	case add.Force && !strings.HasPrefix(add.Amount, "-"):
+	case add.Force && !isNegative(add.Amount):
 		return fmt.Errorf("the add to %q is forced, but only a debit can be", add.Key)
 	case add.Key == r.Key || add.Key == r.RecordKey():
 		return fmt.Errorf("%q is both its key and that of an add", add.Key)
@@ -212,15 +229,31 @@ func isInteger(text string) bool {
 	return err == nil
 }
 
-// checkAction checks what r's action requires of its other fields.
-func (r *Request) checkAction() error {
-	if r.Hold != nil && r.Hold.Timeout != "" && r.Action() != Reserve {
+func isPositive(text string) bool { return isInteger(text) && text != "0" && !isNegative(text) }
+
+// checkHoldFields rejects the fields of a hold that its action would ignore.
+func (r *Request) checkHoldFields() error {
+	isIncrease := r.Action() == Increase
+	isFinalCapture := r.Action() == Capture && !r.IsStep()
+	switch {
+	case r.UnixTime != 0 && r.Action() != Expire:
+		return errors.New("only an expiry has a time")
+	case r.Amount != "" && !isIncrease:
+		return errors.New("only an increase has an amount in its hold")
+	case r.Exceeds && !isFinalCapture:
+		return errors.New("only the final capture, which has no id of its own, can exceed its hold")
+	case r.Forces && !isFinalCapture && !isIncrease:
+		return errors.New("only an increase and the final capture can have force in their hold")
+	case r.Hold == nil:
+		return nil
+	case r.Hold.Timeout != "" && r.Action() != Reserve:
 		return errors.New("only a reservation has a timeout")
 	}
-	if r.UnixTime != 0 && r.Action() != Expire {
-		return errors.New("only an expiry has a time")
-	}
+	return r.Hold.checkStep()
+}
 
+// checkAction checks what r's action requires of its other fields.
+func (r *Request) checkAction() error {
 	switch sum := Sum(r.Adds); {
 	case r.Hold == nil && len(r.Adds) < 2:
 		return errors.New("it needs at least two adds: a debit and a credit")
@@ -228,14 +261,18 @@ func (r *Request) checkAction() error {
 		return fmt.Errorf("its amounts sum to %v, and not to 0", sum)
 	case r.Action() == Reserve:
 		return r.checkReservation()
+	case r.Action() == Increase && (len(r.Adds) > 0 || !isPositive(r.Amount)):
+		return errors.New("an increase has no adds, and its amount is a positive 128-bit integer")
+	case r.Action() == Capture && !isInteger(sum.String()):
+		return fmt.Errorf("its amounts sum to %v, which is not a signed 128-bit integer", sum)
 	case r.Action() == Capture && sum.Sign() <= 0:
 		return fmt.Errorf("its amounts sum to %v, but must sum to the positive amount that it takes from the hold", sum)
 	case r.IsVoid() && (len(r.Adds) > 0 || r.Subject != ""):
 		return errors.New("a void has neither adds nor a subject")
 	case r.Action() == Expire && r.Data != nil:
 		return errors.New("an expiry has no data")
-	case r.Hold != nil && !r.IsClosing():
-		return fmt.Errorf("the action of its hold is %.50q, and not %s, %s, %s or %s", r.Action(), Reserve, Capture, Void, Expire)
+	case r.Hold != nil && !r.FollowsReservation():
+		return fmt.Errorf("the action of its hold is %.50q, and not %s, %s, %s, %s or %s", r.Action(), Reserve, Increase, Capture, Void, Expire)
 	}
 	return nil
 }

@@ -16,6 +16,18 @@ type reserveRequest struct {
 	Subject        *string     `json:"subject"`
 }
 
+type captureRequest struct {
+	transfer
+	stepOptions
+}
+
+// stepOptions are the fields that a capture has both alone and in a list.
+type stepOptions struct {
+	Step   *string `json:"step"`
+	Exceed bool    `json:"exceed"`
+	Force  bool    `json:"force"`
+}
+
 type voidRequest struct {
 	Key  string  `json:"key"`
 	Data *string `json:"data"`
@@ -25,10 +37,19 @@ type voidRequest struct {
 type holdStep struct {
 	Action         client.HoldAction `json:"action"`
 	TimeoutSeconds int64             `json:"timeout_seconds"`
+	Amount         amount            `json:"amount"`
+	stepOptions
 }
 
 func (h *holdStep) toClient() (step *client.HoldStep, err error) {
-	step = &client.HoldStep{Action: h.Action}
+	step = &client.HoldStep{Action: h.Action, Amount: h.Amount.value.Int, Exceed: h.Exceed, Force: h.Force}
+	if h.Step != nil && *h.Step == "" {
+		return nil, calljson.ErrEmptyStep
+	}
+	if h.Step != nil {
+		step.Step = *h.Step
+	}
+
 	if h.Action != client.HoldReserve && h.TimeoutSeconds == 0 {
 		return step, nil
 	}
@@ -47,15 +68,16 @@ func (s *server) reserveHold(ctx context.Context, c *call) (any, error) {
 	}
 
 	given := transfer{Key: request.Key, Adds: []transferAdd{request.Debit}, Data: request.Data, Subject: request.Subject}
-	return s.submitHoldStep(ctx, c, listedTransfer{given, &holdStep{client.HoldReserve, request.TimeoutSeconds}})
+	return s.submitHoldStep(ctx, c, listedTransfer{transfer: given, Hold: &holdStep{Action: client.HoldReserve, TimeoutSeconds: request.TimeoutSeconds}})
 }
 
 func (s *server) captureHold(ctx context.Context, c *call) (any, error) {
-	var request transfer
+	var request captureRequest
 	if err := c.decode(ctx, &request); err != nil {
 		return nil, err
 	}
-	return s.submitHoldStep(ctx, c, listedTransfer{request, &holdStep{Action: client.HoldCapture}})
+	step := &holdStep{Action: client.HoldCapture, stepOptions: request.stepOptions}
+	return s.submitHoldStep(ctx, c, listedTransfer{transfer: request.transfer, Hold: step})
 }
 
 func (s *server) voidHold(ctx context.Context, c *call) (any, error) {
@@ -64,7 +86,7 @@ func (s *server) voidHold(ctx context.Context, c *call) (any, error) {
 		return nil, err
 	}
 	given := transfer{Key: request.Key, Data: request.Data}
-	return s.submitHoldStep(ctx, c, listedTransfer{given, &holdStep{Action: client.HoldVoid}})
+	return s.submitHoldStep(ctx, c, listedTransfer{transfer: given, Hold: &holdStep{Action: client.HoldVoid}})
 }
 
 func (s *server) submitHoldStep(ctx context.Context, c *call, given listedTransfer) (any, error) {

@@ -56,7 +56,7 @@ paths:
     post:
       tags: [Verified]
       operationId: captureHold
-      summary: Pay all or part of a hold, and return the rest
+      summary: Pay all or part of a hold
       requestBody:
         required: true
         content:
@@ -73,7 +73,7 @@ paths:
     post:
       tags: [Verified]
       operationId: voidHold
-      summary: Return the whole amount of a hold
+      summary: Return what a hold has left
       requestBody:
         required: true
         content:
@@ -294,11 +294,12 @@ components:
     Transfer:
       type: object
       additionalProperties: false
-      required: [key, adds]
+      required: [key]
       properties:
         key: {type: string, description: "The key of the record, such as transfers/ and a payment id."}
         adds: {type: array, items: {$ref: '#/components/schemas/TransferAdd'}, description: "At least two, whose amounts sum to 0. A step of a hold has the adds of its own call."}
         hold: {$ref: '#/components/schemas/HoldStep'}
+        sweep: {$ref: '#/components/schemas/Sweep'}
         data: {type: string, description: "A JSON text to store with the record."}
         subject: {type: string, description: "Encrypt the data for this subject, so that it can be erased."}
     HoldStep:
@@ -306,8 +307,20 @@ components:
       additionalProperties: false
       required: [action]
       properties:
-        action: {type: string, description: "One of reserve, capture and void."}
+        action: {type: string, description: "One of reserve, increase, capture and void."}
         timeout_seconds: {type: integer, format: int64, description: "Only for reserve."}
+        amount: {type: string, description: "Only for increase."}
+        step: {type: string, description: "The id of an increase or a partial capture. A capture without one is the final one, and returns the rest."}
+        exceed: {type: boolean, description: "Let the final capture take more than is left, within the payer's limits."}
+        force: {type: boolean, description: "Force the debit of an increase, or of the excess of the final capture."}
+    Sweep:
+      type: object
+      additionalProperties: false
+      required: [from, to]
+      properties:
+        from: {type: string, description: "The account whose available amount is paid out."}
+        to: {type: string}
+        up_to: {type: string, description: "Pay at most this amount."}
     TransferAdd:
       type: object
       additionalProperties: false
@@ -334,6 +347,7 @@ components:
         outcome: {type: string, description: "One of applied, applied_before, declined and conflict. In a list of several, it can be unknown, with an error."}
         seq: {type: integer, format: int64, description: "Of the record."}
         balances: {type: array, items: {type: string}, description: "With applied, the new balance of each add."}
+        swept: {type: string, description: "With applied or applied_before, the amount of a sweep."}
         committed: {type: boolean, description: "The entries of the adds commit to this request."}
         amounts_unproven: {type: boolean, description: "With applied_before, the record is proven, but the changes of the balances are not."}
         reason: {$ref: '#/components/schemas/DeclineReason'}
@@ -344,8 +358,8 @@ components:
       additionalProperties: true
       required: [code, key]
       properties:
-        code: {type: string, description: "One of bound_violated, account_frozen, account_closed, integer_overflow, key_not_found and voided."}
-        key: {type: string, description: "Of the add that failed. It is empty with voided."}
+        code: {type: string, description: "One of bound_violated, account_frozen, account_closed, integer_overflow, key_not_found and voided. A conflict with a closed hold has hold_captured, hold_voided or hold_expired."}
+        key: {type: string, description: "Of the add that failed. It is empty with voided, and for a conflict."}
         balance: {type: string, description: "Before the add."}
         bound: {type: string, description: "With bound_violated."}
         source: {type: string, description: "Of the bound: request, terms or rules."}
@@ -366,6 +380,9 @@ components:
       properties:
         key: {type: string, description: "The key of the hold."}
         adds: {type: array, items: {$ref: '#/components/schemas/TransferAdd'}, description: "The payments, which sum to a positive amount. If one fails, the call gets an error and the hold stays open."}
+        step: {type: string, description: "The id of a partial capture. A capture without one is the final one, and returns the rest."}
+        exceed: {type: boolean, description: "Let the final capture take more than is left, within the payer's limits."}
+        force: {type: boolean, description: "Like exceed, even if the payer is frozen or falls below its minimum."}
         data: {type: string, description: "A JSON text to store with the record."}
         subject: {type: string, description: "Encrypt the data for this subject, so that it can be erased."}
     VoidRequest:

@@ -15,7 +15,14 @@ type transferRequest struct {
 
 type listedTransfer struct {
 	transfer
-	Hold *holdStep `json:"hold"`
+	Hold  *holdStep `json:"hold"`
+	Sweep *sweep    `json:"sweep"`
+}
+
+type sweep struct {
+	From string `json:"from"`
+	To   string `json:"to"`
+	UpTo amount `json:"up_to"`
 }
 
 type transfer struct {
@@ -53,6 +60,9 @@ func (t *listedTransfer) toClient() (out client.Transfer, err error) {
 		return out, err
 	}
 
+	if s := t.Sweep; s != nil {
+		out.Sweep = &client.Sweep{From: s.From, To: s.To, UpTo: s.UpTo.value.Int}
+	}
 	if t.Subject != nil {
 		if *t.Subject == "" {
 			return out, errors.New("the subject is empty; omit it to store data that cannot be erased")

@@ -196,6 +196,7 @@ func (c *contract) walkAccounts() {
 	c.send(201, `POST /v1/batch {"ops":[{"op":"add","key":"wallets/ann","amount":"0"}]}`)
 	c.send(200, `PUT /v1/accounts {"records":"transfers/","accounts":[{"prefix":"wallets/","unit":"EUR","min":"0"}]}`)
 	c.send(200, "GET /v1/accounts?"+walkFresh)
+	c.send(200, "GET /v1/units/wallets/ann?"+walkFresh)
 	c.send(409, `POST /v1/batch {"ops":[{"op":"add","key":"wallets/ann","amount":"1"}]}`)
 	c.send(200, "DELETE /v1/accounts?records=transfers/")
 	c.send(404, "DELETE /v1/accounts?records=transfers/")

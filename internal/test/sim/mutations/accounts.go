@@ -11,6 +11,7 @@ func accountMutations() []Mutation {
 
 		// Only the audit judges the node in the tests of this package, so it must name the entry.
 		audited     = "./internal/payments/journal"
+		holds       = "internal/payments/accounts/hold.go"
 		add, checks = "ledger/command/add.go", "internal/payments/accounts/write.go"
 	)
 	return []Mutation{
@@ -50,7 +51,11 @@ func accountMutations() []Mutation {
 		mutation("units-offset-each-other", "the adds of a transfer must only sum to 0 together",
 			Edit{File: record, In: "func (b *Book) checkSums(", Old: "b.Account(adds[i].Key).Unit", New: `""`}, rules, regional),
 		mutation("closing-releases-any-amount", "a closing need not match its reservation",
-			Edit{File: record, In: "func checkClosing(", Old: "!slices.Equal(closing.Adds, want)", New: "len(want) == 0"}, rules),
+			Edit{File: holds, Old: "!slices.Equal(r.Adds, want.Adds)", New: "!slices.Equal(r.Adds, r.Adds) && want != nil"}, rules),
+		mutation("step-overtakes-a-closing", "a step of a hold is applied although another has changed that hold since it was planned",
+			Edit{File: "ledger/write_transfers.go", Old: "range x.Assumed {", New: "range x.Assumed[:0] {"}, "./httpapi"),
+		mutation("earlier-balance-is-a-tally", "a balance from before the book counts as a hold's tally",
+			Edit{File: holds, Old: " || v.Seq < h.seq", New: ""}, "./httpapi"),
 		mutation("drop-strands-holds", "a book is dropped while a hold is open",
 			Edit{File: "internal/cluster/bookplan/plan.go", In: "func (p planner) prepareDrop(", Old: "0, size,", New: "size, size,"}, "./httpapi", regional),
 	}

@@ -28,7 +28,7 @@ type bookOracle struct {
 	balances map[string]int64
 	terms    map[string]map[string]string // the parameters of each balance's content type
 	records  map[string]bool
-	holds    map[string]oracleAdd // the debit of each open hold
+	holds    map[string]oracleAdd // the payer of each open hold, and minus the amount that it has left
 	expected []oracleAdd          // the adds that the last record still lacks
 }
 
@@ -38,8 +38,11 @@ type oracleAdd struct {
 }
 
 type oracleRecord struct {
-	Outcome    string
-	Hold       struct{ Action string }
+	Outcome string
+	Hold    struct{ Action, Step string }
+	Sweep   *struct {
+		UpTo int64 `json:"up_to,string"`
+	}
 	Adds       []recordedAdd
 	Reason     oracleReason
 	Restored   bool
@@ -147,7 +150,7 @@ func (b *bookOracle) replayBalance(e *journal.Entry) error {
 		return fmt.Errorf("the record is followed by a change of %d instead of %+v", change, want)
 	}
 
-	isCustomerDebit := change < 0 && !strings.HasPrefix(key, bankWallet) && !strings.HasSuffix(key, "+held")
+	isCustomerDebit := change < 0 && !strings.HasPrefix(key, bankWallet) && !strings.Contains(key, "+")
 	if isCustomerDebit && !b.isDecided && balance < b.minimum {
 		return fmt.Errorf("a debit leaves less than the minimum of %d", b.minimum)
 	}
@@ -185,7 +188,7 @@ func (b *bookOracle) decide(r *oracleRecord) oracleReason {
 		before := balances[add.Key]
 		balances[add.Key] += add.Amount
 
-		movesHeldMoney := strings.HasSuffix(add.Key, "+held") || (i == 1 && r.Hold.Action != "")
+		movesHeldMoney := strings.HasSuffix(add.Key, "+held") || (i == 1 && r.Hold.Action != "" && add.Amount >= 0)
 		if movesHeldMoney {
 			continue
 		}
@@ -296,24 +299,60 @@ func (b *bookOracle) replayRecord(key string, value []byte) error {
 func (b *bookOracle) replayHold(key string, r *oracleRecord) error {
 	switch r.Hold.Action {
 	case "":
-		b.counts.add(paid)
-		return nil
+		return b.replayPayment(r)
 	case "reserve":
 		b.holds[key] = r.Adds[0].oracleAdd
 		return nil
-	case "capture":
-		b.counts.add(captured)
-	default:
-		b.counts.add(voided)
 	}
 
-	key = strings.TrimSuffix(key, "+close")
+	key = strings.TrimSuffix(strings.TrimSuffix(key, "+close"), "+step/"+r.Hold.Step)
 	debit, isOpen := b.holds[key]
+	held, payer := r.Adds[0], r.Adds[1]
+	if r.Hold.Action == "increase" {
+		held, payer = payer, held
+	}
+	if !isOpen || payer.Key != debit.Key || held.Key != debit.Key+"+held" {
+		return fmt.Errorf("a step does not belong to an open hold (%+v)", debit)
+	}
+
+	left := held.Amount - debit.Amount
+	if r.Hold.Step == "" {
+		return b.replayClosing(key, r, left)
+	}
+
+	b.counts.add(map[string]event{"increase": increased, "capture": capturedInPart}[r.Hold.Action])
+	b.holds[key] = oracleAdd{debit.Key, -left}
+	b.expected = append(b.expected, oracleAdd{key + "+steps", held.Amount})
+	if left < 0 {
+		return fmt.Errorf("a partial capture takes %d more than its hold has", -left)
+	}
+	return nil
+}
+
+func (b *bookOracle) replayPayment(r *oracleRecord) error {
+	b.counts.add(paid)
+	if r.Sweep == nil {
+		return nil
+	}
+
+	b.counts.add(swept)
+	amount := r.Adds[1].Amount
+	if amount < 0 || amount > r.Sweep.UpTo || amount > max(b.balances[r.Adds[0].Key], 0) {
+		return errors.New("a sweep exceeds its cap or its account's balance")
+	}
+	return nil
+}
+
+// replayClosing replays a final capture or a void, after which its hold has an amount left.
+func (b *bookOracle) replayClosing(key string, r *oracleRecord, left int64) error {
 	delete(b.holds, key)
-	releasesHold := r.Adds[0].oracleAdd == oracleAdd{debit.Key + "+held", debit.Amount}
-	returnsRest := r.Adds[1].Key == debit.Key && r.Adds[1].Amount >= 0
-	if !isOpen || !releasesHold || !returnsRest {
-		return fmt.Errorf("a closing does not match an open hold (%+v)", debit)
+	b.counts.add(map[string]event{"capture": captured, "void": voided}[r.Hold.Action])
+	if r.Adds[1].Amount < 0 {
+		b.counts.add(exceeded)
+	}
+
+	if left != 0 {
+		return fmt.Errorf("a closing leaves %d of its hold", left)
 	}
 	return nil
 }
@@ -334,10 +373,13 @@ func (b *bookOracle) checkHeld() error {
 }
 
 func (b *bookOracle) checkNothingHeld() error {
-	if len(b.holds) > 0 {
+	if len(b.openHolds()) > 0 {
 		return fmt.Errorf("the holds %q are open", b.openHolds())
 	}
 	return b.checkHeld()
 }
 
-func (b *bookOracle) openHolds() []string { return slices.Sorted(maps.Keys(b.holds)) }
+// openHolds returns the holds that have money left.
+func (b *bookOracle) openHolds() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(b.holds)), func(key string) bool { return b.holds[key].Amount == 0 })
+}

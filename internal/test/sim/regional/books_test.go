@@ -38,6 +38,10 @@ const (
 	paid            event = "payment applied"
 	declined        event = "payment or reservation declined"
 	captured        event = "hold captured"
+	increased       event = "hold increased"
+	capturedInPart  event = "part of a hold captured"
+	exceeded        event = "hold exceeded"
+	swept           event = "account swept"
 	voided          event = "hold voided"
 	voidedEarly     event = "hold voided before its reservation"
 	changedTerms    event = "terms changed"
@@ -69,7 +73,7 @@ func TestBooks(t *testing.T) {
 	total := counts{}
 	required := []event{changedRules, paid, declined, captured, voided, voidedEarly, refusedByRules, openAtIncident,
 		restoredBook, failedOverBook, reconciledMoney, evicted, changedTerms, closedAccount, declinedFrozen,
-		declinedByTerms, declinedByRules, forcedDebit, paidPrivately, erased}
+		declinedByTerms, declinedByRules, forcedDebit, paidPrivately, erased, increased, capturedInPart, exceeded, swept}
 	isMissing := func(e event) bool { return total[e] == 0 && n >= defaultSeeds && !t.Failed() }
 	for i := 0; i < n || i < 4*defaultSeeds && slices.ContainsFunc(required, isMissing); i++ {
 		t.Run(fmt.Sprint(from+i), func(t *testing.T) {
@@ -304,7 +308,8 @@ func (l *bookLoad) drawTransfer(r *rand.Rand) client.Transfer {
 		return t
 	}
 
-	switch r.IntN(16) {
+	step := fmt.Sprint(r.IntN(3))
+	switch r.IntN(22) {
 	case 0, 1:
 		t.Key, credit.Amount = fmt.Sprint(recordsPrefix, "top-up-", id), big.NewInt(60)
 		debit = client.TransferAdd{Key: bankWallet + "eur", Amount: big.NewInt(-60)}
@@ -312,7 +317,7 @@ func (l *bookLoad) drawTransfer(r *rand.Rand) client.Transfer {
 		return hold(client.HoldStep{Action: client.HoldReserve, Timeout: time.Minute}, debit)
 	case 6, 7, 8:
 		credit.Amount.Sub(credit.Amount, big.NewInt(r.Int64N(3)-1)) // more than the hold, all of it, or less
-		return hold(client.HoldStep{Action: client.HoldCapture}, credit)
+		return hold(client.HoldStep{Action: client.HoldCapture, Exceed: r.IntN(2) == 0, Force: r.IntN(8) == 0}, credit)
 	case 9:
 		t.Subject = ""
 		return hold(client.HoldStep{Action: client.HoldVoid})
@@ -320,6 +325,14 @@ func (l *bookLoad) drawTransfer(r *rand.Rand) client.Transfer {
 		credit.Key = wallet(id, "usd")
 	case 11:
 		debit.Force = true
+	case 12, 13:
+		return hold(client.HoldStep{Action: client.HoldIncrease, Step: "more-" + step, Amount: big.NewInt(10)})
+	case 14, 15, 16:
+		credit.Amount = big.NewInt(5)
+		return hold(client.HoldStep{Action: client.HoldCapture, Step: "part-" + step}, credit)
+	case 17:
+		t.Key, t.Sweep = fmt.Sprint(recordsPrefix, "sweep-", id), &client.Sweep{From: debit.Key, To: credit.Key, UpTo: big.NewInt(40)}
+		return t
 	}
 
 	t.Adds = []client.TransferAdd{debit, credit}
