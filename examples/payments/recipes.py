@@ -121,6 +121,6 @@ def watch_paid_orders(ledger: Client, after: str | None = None) -> Iterator[tupl
         if not record or record.outcome != "applied":
             continue
         if record.hold and record.hold.action != "capture":
-            # A reservation and a void are applied too, but pay nobody.
+            # A reservation, an increase and a void are applied too, but pay nobody.
             continue
-        yield entry.key.removeprefix(ORDERS).removesuffix("+close"), entry.position
+        yield (record.hold_key or entry.key).removeprefix(ORDERS), entry.position

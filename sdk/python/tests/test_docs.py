@@ -59,7 +59,19 @@ def test_payments_example(tmp_path: Path) -> None:
         (tmp_path / "key").write_text(node.verifier_key)
         for _ in range(2):
             output = run(tmp_path, sys.executable, example / "payments.py", node.url, "key")
-            assert [output] == code_blocks(example / "README.md", "text")
+            assert output == code_blocks(example / "README.md", "text")[0]
+
+
+def test_card_example(tmp_path: Path) -> None:
+    example = ROOT / "examples/payments"
+    _, want = code_blocks(example / "README.md", "text")
+    with run_node(rules=EXAMPLE_RULES) as node:
+        (tmp_path / "key").write_text(node.verifier_key)
+        command = sys.executable, example / "card.py", node.url, "key"
+        assert run(tmp_path, *command) == want
+        pending, _, rest = want.partition("\n")
+        assert pending.startswith("pending:")
+        assert run(tmp_path, *command) == rest
 
 
 @pytest.mark.parametrize("source", ["wheel", "git"])

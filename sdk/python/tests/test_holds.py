@@ -74,7 +74,7 @@ async def expire(url: str, key: str, want: str) -> str:
             await asyncio.sleep(0.1)
 
     if "reason" in fields:
-        return f"declined:{fields['reason']['code']}"
+        return f"{fields['outcome']}:{fields['reason']['code']}"
     return str(fields.get("outcome") or fields["code"])
 
 
@@ -97,7 +97,7 @@ async def run_step(client: Any, key: str, call: dict[str, Any]) -> str:
 
     assert bool(result.proven) == bool(client.pin)
     assert not result.amounts_unproven or "max" in call["adds"][0]
-    return f"declined:{result.reason.code}" if result.reason else str(result.outcome)
+    return f"{result.outcome}:{result.reason.code}" if result.reason else str(result.outcome)
 
 
 async def run_order(url: str, client: Any, steps: list[Any]) -> None:

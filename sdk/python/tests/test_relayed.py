@@ -14,13 +14,17 @@ UNVERIFIED_METHODS = {
         "accept_loss aclose close pin"
     ),
     "returns the server's claim, as its docstring says": (
-        "describe_subject indexes subjects tenant tenants uncovered"
+        "describe_subject indexes subjects tenant tenants uncovered unit"
     ),
     "is an operator's request, whose response has no proof": (
         "add_index close_tenant create_tenant drop_index expire hold hold_tenant issue_access_key "
         "rebuild_index release release_tenant resume_expiry revoke_access_key set_retention"
     ),
     "differs from the covered freeze_account only in its state": "close_account reopen_account",
+    "shares the proofs of the covered transfer, and test_hold_steps.py alters its requests": (
+        "increase sweep"
+    ),
+    "only combines the reads of the covered history and statement": "open_holds posted_statement",
     "only calls the covered method history, for keys that are the server's claim": (
         "plaintext_versions"
     ),

@@ -184,7 +184,7 @@ def test_transfer_vectors(vector: dict[str, Any], monkeypatch: pytest.MonkeyPatc
         for r in vector["records"]
     }
     monkeypatch.setattr(_statement, "_fetch_included", AsyncMock(return_value=records))
-    [completed] = run(_statement._add_others(Mock(), None, [line]))
+    [completed] = run(_statement._add_others(Mock(), None, [line], BATCHES)).lines
     assert completed.transfer_key == vector["want"]
 
 

@@ -7,6 +7,7 @@
 The guide is docs/guides/python.md in the Scribe Ledger repository.
 """
 
+from ._accounts import Unit
 from ._async_client import AsyncClient
 from ._client import Client, Transaction, Writer
 from ._erasure_receipt import NotErasedError
@@ -56,6 +57,7 @@ from ._offline import (
 )
 from ._operations import Add, Check, Delete, Operation, Put
 from ._plaintext_error import PlaintextError
+from ._posted import OpenHold, PostedLine
 from ._results import (
     Audited,
     Batch,
@@ -89,8 +91,14 @@ from ._tenants import Retention, Tenant, TenantClosure
 from ._terms import Terms, TermsResult, parse_account_terms
 from ._time_limit import deadline
 from ._transaction import AsyncTransaction
-from ._transfer_parser import HoldStep, RecordedAdd, TransferRecord, parse_transfer_record
-from ._transfer_records import Capture, Reserve, Transfer, Void
+from ._transfer_parser import (
+    HoldStep,
+    RecordedAdd,
+    RecordedSweep,
+    TransferRecord,
+    parse_transfer_record,
+)
+from ._transfer_records import Capture, Increase, Reserve, Sweep, Transfer, Void
 from ._writer import AsyncWriter
 
 __all__ = [
@@ -128,6 +136,7 @@ __all__ = [
     "HoldStep",
     "IncompleteError",
     "InconclusiveError",
+    "Increase",
     "Index",
     "IndexClaim",
     "IndexCoverage",
@@ -138,16 +147,19 @@ __all__ = [
     "Namesakes",
     "NotErasedError",
     "NotFoundError",
+    "OpenHold",
     "Operation",
     "OutcomeUnknownError",
     "Plaintext",
     "PlaintextError",
     "PlaintextVersion",
+    "PostedLine",
     "ProtocolError",
     "Proven",
     "Put",
     "Receipt",
     "RecordedAdd",
+    "RecordedSweep",
     "Remains",
     "Reserve",
     "Retention",
@@ -159,6 +171,7 @@ __all__ = [
     "StateFileError",
     "StatementLine",
     "SubjectStatus",
+    "Sweep",
     "Tenant",
     "TenantClosure",
     "TenantExpiry",
@@ -171,6 +184,7 @@ __all__ = [
     "TransferResult",
     "UnauthenticatedError",
     "UnavailableError",
+    "Unit",
     "UnknownKeyError",
     "UnprovableError",
     "UnprovenWriteError",

@@ -1,25 +1,41 @@
-"""Changes the terms of accounts: see "Change the terms" in docs/reference/format/accounts.md."""
+"""Changes the terms of accounts, and reads their units: see docs/reference/format/accounts.md."""
 
 import json
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any, Literal, NamedTuple
 
 from ._attached import Attached
 from ._attempts import Attempts
 from ._calls import Call
+from ._consistency import LINEARIZABLE
 from ._encoding import Key, parse_time
 from ._errors import require
 from ._operations import Add, check_int128, encode_json
 from ._own_writes import Pending
 from ._proofs.record import PUT, Record
 from ._results import Proven, Receipt
+from ._serializable import Serializable
 from ._terms import Bound, State, Terms, TermsResult, parse_bound, parse_terms
+from ._transport import Transport
 from ._wire import Request, build_target, parse_uint, parsing
 from ._write_checks import WriteChecks
 from ._writes import Writes, parse_balances
 
 type Limit = Bound | Literal["rules"]
+
+_MAX_SCALE = 38
+
+
+@dataclass(frozen=True, slots=True)
+class Unit(Serializable):
+    """The unit of an account. With a `scale` of 2, the amount 1250 is printed as 12.50.
+
+    Each is None if no book gives it to the account. Neither is proven, so use them only to print.
+    """
+
+    name: str | None = None
+    scale: int | None = None
 
 
 class Change(NamedTuple):
@@ -42,6 +58,20 @@ class Change(NamedTuple):
             return None
         least, most = _replace_bound(terms.min, self.min), _replace_bound(terms.max, self.max)
         return Terms(least, most, self.state or terms.state)
+
+
+async def fetch_unit(transport: Transport, key: bytes) -> Unit:
+    response = await transport.send(Request("GET", build_target("/v1/units/", key)), LINEARIZABLE)
+    with parsing("unit"):
+        fields = json.loads(response.body)
+        name = fields.get("unit")
+        if not isinstance(name, str | None):
+            raise TypeError("the unit is not a string")
+
+        scale = parse_uint(fields["scale"]) if "scale" in fields else None
+        if scale is not None and scale > _MAX_SCALE:
+            raise ValueError(f"the scale exceeds {_MAX_SCALE}")
+        return Unit(name, scale)
 
 
 def to_limits(least: Limit | None, most: Limit | None) -> Change:

@@ -8,7 +8,7 @@ from itertools import islice
 from typing import Any
 
 from ._access import excusing_replacement
-from ._accounts import Change, Limit, change_terms, to_limits
+from ._accounts import Change, Limit, Unit, change_terms, fetch_unit, to_limits
 from ._answer_log import AnswerLog
 from ._audits import add_confirmation, check_audited
 from ._complete import Omissions, require_complete
@@ -49,6 +49,7 @@ from ._key_chain import add_key_chain
 from ._operations import NO_JSON, Add, Delete, Operation, Put
 from ._paging import list_history, list_query, list_range
 from ._plaintext_error import require_no_plaintext
+from ._posted import OpenHold, PostedLine, read_open_holds, read_posted_lines
 from ._proof_choice import ProofOptions
 from ._proof_fetcher import ProofFetcher
 from ._proofs.audit import load_auditor
@@ -74,7 +75,7 @@ from ._retired import repeat_if_retired
 from ._route import Route
 from ._stale_reads import Bound, StaleReads
 from ._statefile import StateFile
-from ._statement import StatementLine, read_statement
+from ._statement import StatementLine, Statements
 from ._streams import Source, Spool, ValueStream
 from ._subject_records import OnSkip, read_plaintext_keys, read_records
 from ._subjects import Subjects, to_target
@@ -82,7 +83,16 @@ from ._tenants import KeyRole, Tenant, TenantClosure, Tenants
 from ._terms import TermsResult
 from ._transaction import AsyncTransaction, transact
 from ._transfer_outcomes import Outcomes
-from ._transfer_records import Capture, Reserve, Transfer, TransferRequest, Void
+from ._transfer_records import (
+    Capture,
+    Increase,
+    Reserve,
+    Step,
+    Sweep,
+    Transfer,
+    TransferRequest,
+    Void,
+)
 from ._transfers import MAX_TRANSFERS, Transfers
 from ._transport import Transport
 from ._trust import Trust
@@ -185,6 +195,9 @@ class AsyncClient:
             )
         self._verified = verified
         self._reads = verified.reads if verified else Reads(transport)
+        self._statements = Statements(
+            transport, self._reads, verified.statements if verified else None
+        )
         self._stale = StaleReads(verified.signed_times if verified else None)
         self._tenants = Tenants(transport)
         self._writes = Writes(
@@ -365,12 +378,10 @@ class AsyncClient:
         request = TransferRequest(Transfer(key, adds, data=data, subject=subject))
         return await self._transfers.run_one(request)
 
-    async def transfer_many(
-        self, transfers: Iterable[Transfer | Reserve | Capture | Void]
-    ) -> list[TransferResult]:
+    async def transfer_many(self, transfers: Iterable[Step]) -> list[TransferResult]:
         """Decide up to 10,000 transfers in order, in few requests, and return the result of each.
 
-        The list can have steps of holds among its transfers.
+        Each element is a Transfer, Reserve, Increase, Capture, Void or Sweep.
 
         An invalid transfer fails the call before anything is sent. Any other failure is the outcome
         "unknown" of the transfers that it affects. Later transfers may overtake an unknown one, but
@@ -398,26 +409,83 @@ class AsyncClient:
         request = TransferRequest(Reserve(key, debit, timeout, data=data, subject=subject))
         return await self._transfers.run_one(request)
 
-    async def capture(
-        self, key: Key, adds: Sequence[Add], *, data: Any = None, subject: str | None = None
+    async def increase(
+        self,
+        key: Key,
+        step: str,
+        amount: int,
+        *,
+        force: bool = False,
+        data: Any = None,
+        subject: str | None = None,
     ) -> TransferResult:
-        """Pay `adds` from the hold that was reserved under `key`, and return the rest to its payer.
+        """Add an amount to the hold that was reserved under `key`. Its deadline stays the same.
 
-        The result is "conflict" if the hold was declined, voided or captured with other content.
+        `step` is an id with one outcome among the hold's increases and partial captures. The debit
+        can be declined like any other, and `force` is that of `Add`. The result is "conflict" if
+        the hold was declined or is closed. After a HoldNotFoundError, repeat the call later.
+        """
+        increase = Increase(key, step, amount, force=force, data=data, subject=subject)
+        return await self._transfers.run_one(TransferRequest(increase))
+
+    async def capture(
+        self,
+        key: Key,
+        adds: Sequence[Add],
+        *,
+        step: str | None = None,
+        exceed: bool = False,
+        force: bool = False,
+        data: Any = None,
+        subject: str | None = None,
+    ) -> TransferResult:
+        """Pay `adds` from the hold that was reserved under `key`.
+
+        With the id `step`, the capture is partial, and the hold stays open. Without it, the capture
+        is final: it closes the hold, and returns the rest to the payer. With `exceed`, a final
+        capture may pay more than is left. That debit keeps the payer's limits, unless `force` is
+        set, which implies `exceed`.
+
+        The result is "conflict" if the hold was declined, if the step has other content, or if
+        another call has closed the hold. The result's `reason` then says how it was closed.
         A capture is never declined: HoldNotFoundError, HoldExceededError and the rejection of an
         add append nothing, and leave the hold as it is.
         """
-        request = TransferRequest(Capture(key, adds, data=data, subject=subject))
-        return await self._transfers.run_one(request)
+        capture = Capture(
+            key, adds, step=step, exceed=exceed, force=force, data=data, subject=subject
+        )
+        return await self._transfers.run_one(TransferRequest(capture))
 
     async def void(self, key: Key, *, data: Any = None) -> TransferResult:
-        """Return the whole hold that was reserved under `key` to its payer.
+        """Close the hold that was reserved under `key`, and return what is left to its payer.
 
-        The result is "conflict" if the hold was captured. It is "declined" if the reservation was
+        The result is "conflict" after a final capture. It is "declined" if the reservation was
         declined or has not arrived; then no reservation under `key` will ever hold money.
         The record keeps `data`, which a repetition need not match.
         """
         return await self._transfers.run_one(TransferRequest(Void(key, data=data)))
+
+    async def sweep(
+        self,
+        key: Key,
+        from_: Key,
+        to: Key,
+        *,
+        up_to: int | None = None,
+        data: Any = None,
+        subject: str | None = None,
+    ) -> TransferResult:
+        """Transfer what an account has above 0 and above its minimum, but at most `up_to`.
+
+        The node chooses the amount, which the result has as `swept`. The key has one outcome, as in
+        `transfer`, also if the account is empty. That nothing more was available is not proven.
+        """
+        sweep = Sweep(key, from_, to, up_to=up_to, data=data, subject=subject)
+        return await self._transfers.run_one(TransferRequest(sweep))
+
+    async def unit(self, account: Key) -> Unit:
+        """Return the unit and the scale that an account's book gives it, as the server claims."""
+        return await fetch_unit(self._transport, encode_key(account))
 
     async def limit_account(
         self,
@@ -909,11 +977,36 @@ class AsyncClient:
         """
         check_int(before, "before")
         listing = Listing(from_time=from_time, to_time=to_time, limit=limit)
-        checks = self._verified.statements if self._verified else None
-        reached = self._verified.reached if self._verified else None
-        return read_statement(
-            self._transport, checks, reached, self._reads, encode_key(key), before, listing
-        )
+        return self._statements.read_lines(encode_key(key), before, listing)
+
+    def posted_statement(
+        self,
+        account: Key,
+        *,
+        before: int | None = None,
+        from_time: datetime | None = None,
+        to_time: datetime | None = None,
+        limit: int | None = None,
+    ) -> AsyncGenerator[PostedLine]:
+        """Iterate over what was posted to an account, newest first, with one line per transfer.
+
+        Money on hold counts as the account's until it is captured, and `open_holds` lists it.
+        `limit` counts lines. To continue, pass the last line's seq as `before`. A verifying client
+        proves the amounts. A server can hide a line's transfer or its data, but cannot change them.
+        """
+        check_int(before, "before")
+        listing = Listing(from_time=from_time, to_time=to_time, limit=limit)
+        lines = read_posted_lines(self._statements, encode_key(account), before, listing)
+        return take(lines, limit)
+
+    async def open_holds(self, account: Key, *, before: int | None = None) -> list[OpenHold]:
+        """Return the holds of an account that have money left, newest first.
+
+        With `before`, they are those that were open before that seq. The call reads back to the
+        oldest open hold. It raises InconclusiveError if it cannot read the record of a step.
+        """
+        check_int(before, "before")
+        return await read_open_holds(self._statements, encode_key(account), before)
 
     def range(
         self,

@@ -142,11 +142,11 @@ class ConflictError(ScribeError):
 
 
 class HoldNotFoundError(ScribeError):
-    """A capture has found no reservation. Nothing was appended, so repeat the call later."""
+    """An increase or a capture has found no reservation. Nothing was appended; repeat it later."""
 
 
 class HoldExceededError(ScribeError):
-    """A capture takes more than was reserved. Nothing was appended, and the hold stays open."""
+    """A capture takes more than its hold has left. Nothing was appended, and the hold is open."""
 
 
 class ProtocolError(ScribeError):

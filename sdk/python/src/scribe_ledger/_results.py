@@ -199,7 +199,8 @@ class TransactionResult[T](Serializable):
 class DeclineReason(Serializable):
     """Why the add to `key` has failed. `balance` is the balance before it, if there was one.
 
-    With "voided", a hold was voided before its reservation arrived, and `key` is empty.
+    With "voided", a hold was voided before its reservation arrived, and `key` is empty. It is also
+    empty with "hold_captured", "hold_expired" and "hold_voided", which explain a conflict.
 
     With "bound_violated", the `source` of the `bound` is "request", "terms" for the account's own,
     or "rules" for the book's. The records of 0.10.0 have neither.
@@ -209,6 +210,9 @@ class DeclineReason(Serializable):
         "account_closed",
         "account_frozen",
         "bound_violated",
+        "hold_captured",
+        "hold_expired",
+        "hold_voided",
         "integer_overflow",
         "key_not_found",
         "voided",
@@ -230,12 +234,13 @@ class TransferResult(Serializable):
         seq: The entry that is stored under the transfer's key, unless the outcome is unknown.
         proven: What is proven about that entry. It is None unless the client verifies.
         receipt: Only if the outcome is "applied". It has the new balances.
-        reason: Only for a decline.
+        reason: Only for a decline, and for a conflict with the closing of a hold.
         existing: Only for a conflict: the stored entry, unless it is erased or unreadable.
         error: Only if the outcome is unknown: what `transfer` would have raised. Unless that is
             an OutcomeUnknownError, this call has certainly not made the transfer.
         amounts_unproven: Only for "applied_before" in a verifying client: the record is proven,
             but not that the balances have changed by its amounts and within its bounds.
+        swept: Only for a sweep that is "applied" or "applied_before": the amount that it has moved.
     """
 
     outcome: Literal["applied", "applied_before", "declined", "conflict", "unknown"]
@@ -246,6 +251,7 @@ class TransferResult(Serializable):
     existing: Entry | None = None
     error: ScribeError | None = None
     amounts_unproven: bool = False
+    swept: int | None = None
 
 
 @dataclass(frozen=True, slots=True)

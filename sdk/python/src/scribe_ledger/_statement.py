@@ -25,12 +25,12 @@ from ._reads import Listing, Reads, take
 from ._results import Entry
 from ._serializable import Serializable
 from ._statement_transfers import Change, Named, name_transfers
-from ._transfer_parser import HoldAction
+from ._transfer_parser import HoldAction, get_action
 from ._transport import Transport
 from ._wire import Request
 
 # A page of lines needs at most MAX_INCLUDED other entries, which is one request.
-_PAGE_LINES = _MAX_BATCH = 100
+PAGE_LINES = _MAX_BATCH = 100
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,65 +63,105 @@ class StatementLine(Serializable):
     payees: tuple[str, ...] = ()
 
 
-type Lines = AsyncGenerator[StatementLine]
+class Version(NamedTuple):
+    """A version of a key, with the one that precedes it."""
+
+    entry: Entry
+    older: Entry | None
+
+
+class Page(NamedTuple):
+    """Lines with their transfers by seq, and all entries that the server has shown for them."""
+
+    lines: list[StatementLine]
+    transfers: dict[int, Named]
+    shown: dict[int, Entry]
 
 
 class StatementChecks(NamedTuple):
-    """What a verifying client needs to prove the other entries of a line's batch."""
+    """What a verifying client needs to prove a statement, beside the history of its key."""
 
     answers: Answers
     access: Access
+    reached: ReachedCheck
 
 
-async def read_statement(
-    transport: Transport,
-    checks: StatementChecks | None,
-    reached: ReachedCheck | None,
-    reads: Reads,
-    key: bytes,
-    before: int | None,
-    listing: Listing,
-) -> Lines:
-    if reached and before:
-        await reached.ensure(before - 1, LINEARIZABLE)
-    page: list[StatementLine] = []
-    async with aclosing(take(_read_lines(reads, key, before, listing), listing.limit)) as lines:
-        while True:
-            if line := await anext(lines, None):
-                page.append(line)
-            if not line or len(page) == _PAGE_LINES:
-                for completed in await _add_others(transport, checks, page):
-                    yield completed
-                page = []
-            if not line:
-                return
+class Statements:
+    """Only a verifying client has `checks`. Safe for concurrent use."""
+
+    def __init__(self, transport: Transport, reads: Reads, checks: StatementChecks | None) -> None:
+        self.reads = reads
+        self.unverified = Reads(transport)
+        self._transport = transport
+        self._checks = checks
+
+    async def read_lines(
+        self, key: bytes, before: int | None, listing: Listing
+    ) -> AsyncGenerator[StatementLine]:
+        versions = take(self.read_versions(key, before, listing), listing.limit)
+        async with aclosing(split_pages(versions, PAGE_LINES)) as pages:
+            async for page in pages:
+                for line in (await self.complete(page)).lines:
+                    yield line
+
+    async def read_versions(
+        self, key: bytes, before: int | None, listing: Listing
+    ) -> AsyncGenerator[Version]:
+        """Yield the versions of a period. The limit of listing only sets the size of a request."""
+        if before == 0:
+            return
+        if self._checks and before:
+            await self._checks.reached.ensure(before - 1, LINEARIZABLE)
+
+        start, end = listing.from_time, listing.to_time
+        as_of: AsOf = before - 1 if before else end and end - timedelta(microseconds=1)
+        # A history is read as of a seq or a time. With both, the time is a filter.
+        with_preceding = Listing(
+            to_time=end if before else None, limit=listing.limit and listing.limit + 1
+        )
+        versions = self.reads.history(key, as_of, with_preceding, LINEARIZABLE)
+        async with aclosing(versions):
+            entry = await anext(versions, None)
+            while entry and not (start and entry.time < start):
+                older = await anext(versions, None)
+                if not (end and entry.time >= end):
+                    yield Version(entry, older)
+                entry = older
+
+    async def complete(self, versions: list[Version], target: str = WITH_VALUES) -> Page:
+        """Return the line of each version. The other entries are requested from target."""
+        return await _add_others(self._transport, self._checks, [*map(_to_line, versions)], target)
 
 
-async def _read_lines(reads: Reads, key: bytes, before: int | None, listing: Listing) -> Lines:
-    """Yield the lines of a period without their other entries. Each needs the preceding version."""
-    if before == 0:
-        return
-    start, end = listing.from_time, listing.to_time
-    as_of: AsOf = before - 1 if before else end and end - timedelta(microseconds=1)
-    # A history is read as of a seq or a time. With both, the time is a filter.
-    with_preceding = Listing(
-        to_time=end if before else None, limit=listing.limit and listing.limit + 1
-    )
-    versions = reads.history(key, as_of, with_preceding, LINEARIZABLE)
+async def split_pages(
+    versions: AsyncGenerator[Version], size: int
+) -> AsyncGenerator[list[Version]]:
+    """Yield each full page before reading another version."""
+    page = []
     async with aclosing(versions):
-        entry = await anext(versions, None)
-        while entry and not (start and entry.time < start):
-            older = await anext(versions, None)
-            balance, preceding = _balance_of(entry), _balance_of(older)
-            amount = None if balance is None or preceding is None else balance - preceding
-            if not (end and entry.time >= end):
-                yield StatementLine(entry.seq, entry.time, amount, balance, entry)
-            entry = older
+        async for version in versions:
+            page.append(version)
+            if len(page) == size:
+                yield page
+                page = []
+    if page:
+        yield page
 
 
-def _balance_of(entry: Entry | None) -> int | None:
+def get_balance(entry: Entry | None) -> int | None:
+    """Return the integer in a version, or None. An absent or deleted key counts as 0."""
     balance = parse_balance(entry.value or b"") if entry and not entry.deleted else 0
     return balance if balance is not None and balance in INT128 else None
+
+
+def subtract(after: int | None, before: int | None) -> int | None:
+    return None if after is None or before is None else after - before
+
+
+def _to_line(version: Version) -> StatementLine:
+    entry, balance = version.entry, get_balance(version.entry)
+    amount = subtract(balance, get_balance(version.older))
+    return StatementLine(entry.seq, entry.time, amount, balance, entry)
 
 
 def _other_seqs(entry: Entry) -> list[int]:
@@ -133,10 +173,10 @@ def _other_seqs(entry: Entry) -> list[int]:
 
 
 async def _add_others(
-    transport: Transport, checks: StatementChecks | None, lines: list[StatementLine]
-) -> list[StatementLine]:
+    transport: Transport, checks: StatementChecks | None, lines: list[StatementLine], target: str
+) -> Page:
     seqs = sorted({seq for line in lines for seq in _other_seqs(line.entry)})
-    found = await _fetch_included(transport, checks, seqs) if seqs else {}
+    found = await _fetch_included(transport, checks, seqs, target) if seqs else {}
     sees_all = checks is not None and not (await checks.access.prove(LINEARIZABLE)).prefixes
 
     def complete(line: StatementLine) -> StatementLine:
@@ -154,11 +194,19 @@ async def _add_others(
     lines = list(map(complete, lines))
     changes = (Change(e.entry, e.amount, e.others) for e in lines if e.amount is not None)
     names = await name_transfers(Reads(transport), changes)
-    return [_hide_large_batch(_add_transfer(line, names.get(line.seq, Named()))) for line in lines]
+    lines = [_hide_large_batch(_add_transfer(line, names.get(line.seq))) for line in lines]
+    return Page(lines, names, found or {})
 
 
-def _add_transfer(line: StatementLine, named: Named) -> StatementLine:
-    return replace(line, transfer_key=named.key, hold=named.hold, payees=named.payees)
+def _add_transfer(line: StatementLine, named: Named | None) -> StatementLine:
+    if not named:
+        return line
+
+    entry, record, own = named
+    # Only the payer's line has the payees, so that a payee's statement does not name the others.
+    is_payer_of_capture = get_action(record) == "capture" and own is record.adds[1]
+    payees = tuple(add.key for add in record.adds[2:]) if is_payer_of_capture else ()
+    return replace(line, transfer_key=entry.key, hold=get_action(record), payees=payees)
 
 
 def _hide_large_batch(line: StatementLine) -> StatementLine:
@@ -168,17 +216,15 @@ def _hide_large_batch(line: StatementLine) -> StatementLine:
 
 
 async def _fetch_included(
-    transport: Transport, checks: StatementChecks | None, seqs: list[int]
+    transport: Transport, checks: StatementChecks | None, seqs: list[int], target: str
 ) -> dict[int, Entry] | None:
     """Return the entries that the server shows, or None if it has no such proofs."""
     try:
         if checks:
-            shown = await checks.answers.fetch(seqs, WITH_VALUES)
+            shown = await checks.answers.fetch(seqs, target)
         else:
             headers, body = {"Content-Type": MEDIA_TYPE}, encode_request(0, View(), seqs, b"")
-            response = await transport.send(
-                Request("POST", WITH_VALUES, headers, body, MAX_PROOF_BYTES)
-            )
+            response = await transport.send(Request("POST", target, headers, body, MAX_PROOF_BYTES))
             shown = Included(parse_response(response.body), View())
     except ServerError as error:
         if error.code == "proof_unavailable":
@@ -190,7 +236,10 @@ async def _fetch_included(
             status = check_status(record, opened[0].decode(errors="replace"))
             erased_through[status.subject_id] = status.erased_through
     proven, entries = INCLUSION.to_proven(shown.checkpoint) if checks else None, {}
-    for record in filter(None, map(shown.records.get, seqs)):
+    requested = set(seqs)
+    for record in shown.records.values():
+        if record.is_system and record.seq not in requested:
+            continue
         envelope = record.envelope
         through = erased_through.get(envelope.subject_id, 0) if envelope else 0
         is_erased = envelope is not None and envelope.generation <= through

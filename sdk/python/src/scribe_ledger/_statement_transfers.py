@@ -14,10 +14,8 @@ from ._consistency import LINEARIZABLE
 from ._reads import Reads
 from ._results import Entry
 from ._transfer_parser import (
-    HoldAction,
     RecordedAdd,
     TransferRecord,
-    get_action,
     has_record_type,
     parse_record,
     place_adds,
@@ -33,11 +31,11 @@ class Change(NamedTuple):
 
 
 class Named(NamedTuple):
-    """What a line shows of its transfer."""
+    """The transfer of a line. `entry` has the value of its record, and `add` is the line's."""
 
-    key: str | None = None
-    hold: HoldAction | None = None
-    payees: tuple[str, ...] = ()
+    entry: Entry
+    record: TransferRecord
+    add: RecordedAdd
 
 
 async def name_transfers(reads: Reads, changes: Iterable[Change]) -> dict[int, Named]:
@@ -46,7 +44,7 @@ async def name_transfers(reads: Reads, changes: Iterable[Change]) -> dict[int, N
     `reads` fetches the records that are too large for a proof, and does not verify them.
     """
     nearest = [(change, record) for change in changes if (record := _find_record(change))]
-    records = await _add_values(reads, {record.seq: record for _, record in nearest})
+    records = await add_values(reads, {record.seq: record for _, record in nearest})
     parsed = {seq: parse_record(record) for seq, record in records.items()}
     adds = {seq: place_adds(record, seq) for seq, record in parsed.items()}
     names = {}
@@ -54,14 +52,8 @@ async def name_transfers(reads: Reads, changes: Iterable[Change]) -> dict[int, N
         add = adds[record.seq].get(entry.seq)
         stored = parsed[record.seq]
         if stored and add and (add.key, add.amount) == (entry.key, amount):
-            names[entry.seq] = Named(record.key, get_action(stored), _list_payees(stored, add))
+            names[entry.seq] = Named(records[record.seq], stored, add)
     return names
-
-
-def _list_payees(record: TransferRecord, own: RecordedAdd) -> tuple[str, ...]:
-    """Only the payer's line has them, so that a payee's statement does not name the others."""
-    is_payer_of_capture = get_action(record) == "capture" and own is record.adds[1]
-    return tuple(add.key for add in record.adds[2:]) if is_payer_of_capture else ()
 
 
 def _find_record(change: Change) -> Entry | None:
@@ -70,7 +62,7 @@ def _find_record(change: Change) -> Entry | None:
     return preceding[-1] if preceding else None
 
 
-async def _add_values(reads: Reads, records: Mapping[int, Entry]) -> dict[int, Entry]:
+async def add_values(reads: Reads, records: Mapping[int, Entry]) -> dict[int, Entry]:
     """Return the records with their values, as far as the server provides those.
 
     The records share a read in the state of the newest one. Those that were deleted or replaced

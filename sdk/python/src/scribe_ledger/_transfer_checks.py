@@ -10,14 +10,14 @@ from ._accounts import read_terms
 from ._add_checks import read_balance
 from ._attached import Attached
 from ._errors import VerificationError, require
-from ._operations import Add, Operation, Put
+from ._operations import Operation, Put
 from ._own_writes import Pending
 from ._proofs.record import PUT
 from ._reads import Reads
 from ._results import DeclineReason, Receipt, TransferResult
 from ._transfer_declines import is_explained, list_likely_openings
 from ._transfer_parser import RECORD_TYPE, TransferRecord, is_early_void, parse_value
-from ._transfer_records import TransferRequest
+from ._transfer_records import TransferRequest, get_swept
 from ._transfer_wire import Decision
 from ._write_checks import WriteChecks
 
@@ -48,7 +48,7 @@ class TransferChecks:
         if not request.is_plainly_applied_by(value):
             record = _parse_own_record(request, value)
             key = request.key if is_early_void(record) else key
-            adds = _list_made_adds(record)
+            adds = request.list_made_adds(record)
 
         outcome = record.outcome if record else "applied"
         require(decision.outcome == outcome, "the record has another outcome than the result")
@@ -68,7 +68,8 @@ class TransferChecks:
         receipt = await self._writes.check_batch(write, ops, claimed, attached, prove=True)
         require(not receipt.repeated, "the adds of the transfer do not commit to this request")
         if not record or not record.reason:
-            return TransferResult("applied", receipt.seq, receipt.proven, receipt)
+            swept = get_swept(record)
+            return TransferResult("applied", receipt.seq, receipt.proven, receipt, swept=swept)
 
         if not is_early_void(record):
             await self._prove_reason(record, record.reason, receipt, attached)
@@ -100,9 +101,3 @@ def _parse_own_record(request: TransferRequest, value: bytes) -> TransferRecord:
     if not record or record.restored or not request.is_exact(record):
         raise VerificationError("the transfer's record does not match the request")
     return record
-
-
-def _list_made_adds(record: TransferRecord) -> list[Add]:
-    if record.reason:
-        return []
-    return [Add(a.key, a.amount, min=a.min, max=a.max, if_exists=a.if_exists) for a in record.adds]

@@ -10,7 +10,7 @@ from ._reads import Reads
 from ._results import Entry, TransferResult
 from ._shared_read import SharedRead
 from ._transfer_amounts import AmountChecks, Amounts
-from ._transfer_records import Finding, TransferRequest
+from ._transfer_records import Finding, TransferRequest, get_swept
 from ._transfer_wire import Decision
 from ._transport import Transport
 
@@ -51,17 +51,16 @@ class Outcomes:
     async def _read_conflicts(
         self, claims: Sequence[tuple[TransferRequest, Decision]], outage: Outage
     ) -> list[TransferResult]:
-        keys = [[r.record_key if d.key.endswith("+close") else r.key] for r, d in claims]
+        keys = [request.deciding_keys for request, _ in claims]
         results = []
         for (_, decision), found in zip(claims, await self._records.run(keys, outage), strict=True):
             if isinstance(found, ScribeError):
                 results.append(_to_unknown(found))
                 continue
 
-            [entry] = found
-            is_same = entry and entry.seq == decision.seq and entry.value is not None
-            existing = entry if is_same else None
-            results.append(TransferResult("conflict", decision.seq, existing=existing))
+            seq, reason = decision.seq, decision.reason
+            existing = next((e for e in found if e and e.seq == seq and e.value is not None), None)
+            results.append(TransferResult("conflict", seq, reason=reason, existing=existing))
         return results
 
     async def _read_records(
@@ -101,14 +100,18 @@ def _to_result(finding: Finding | ScribeError, has_amounts: bool | ScribeError) 
     if isinstance(has_amounts, ScribeError):
         return _to_unknown(has_amounts)
 
-    outcome, entry, record, _ = finding
+    outcome, entry, record, _, closed = finding
     if outcome == "conflict":
         existing = None if entry.value is None else entry
-        return TransferResult(outcome, entry.seq, entry.proven, existing=existing)
+        return TransferResult(outcome, entry.seq, entry.proven, reason=closed, existing=existing)
 
-    reason = record.reason if record else None
     return TransferResult(
-        outcome, entry.seq, entry.proven, reason=reason, amounts_unproven=not has_amounts
+        outcome,
+        entry.seq,
+        entry.proven,
+        reason=record.reason if record else None,
+        amounts_unproven=not has_amounts,
+        swept=get_swept(record),
     )
 
 

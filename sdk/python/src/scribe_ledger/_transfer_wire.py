@@ -23,12 +23,12 @@ class Decision(NamedTuple):
     """The node's claim about a transfer. It has a `record` only if the request asked for proofs."""
 
     outcome: Literal["applied", "applied_before", "declined", "conflict"]
-    key: str
     seq: int
     time: datetime
     reason: DeclineReason | None
     balances: tuple[int, ...]
     record: bytes | None
+    swept: int | None
 
 
 class Results(NamedTuple):
@@ -48,7 +48,7 @@ def encode_list(requests: Sequence[TransferRequest], undecided: Collection[str] 
 def list_undecided(request: TransferRequest) -> list[str]:
     """Return the keys that a transfer without an outcome leaves undecided."""
     key = _INVALID_BYTES.sub("\ufffd", decode_key(request.key))
-    return [key, *(add.key.decode() for add in request.adds)]
+    return [key, *(account.decode() for account in request.accounts)]
 
 
 def parse_results(response: Response, count: int | None) -> Results:
@@ -80,10 +80,20 @@ def _parse_item(fields: dict[str, Any], response: Response) -> Decision | Server
 
     return Decision(
         outcome,
-        str(fields.get("key", "")),
         parse_uint(fields["seq"]),
         parse_time(fields["time"]),
-        parse_reason(fields["reason"]) if outcome == "declined" else None,
+        parse_reason(fields["reason"]) if outcome == "declined" else _parse_closed(fields),
         parse_balances(fields["balances"]) if outcome == "applied" else (),
         fields["record"].encode() if "record" in fields else None,
+        parse_balances([fields["swept"]])[0] if "swept" in fields else None,
     )
+
+
+def _parse_closed(fields: dict[str, Any]) -> DeclineReason | None:
+    """Return the reason of a conflict with a closed hold."""
+    if fields["outcome"] != "conflict" or "reason" not in fields:
+        return None
+    code = fields["reason"]["code"]
+    if code not in ("hold_captured", "hold_expired", "hold_voided"):
+        raise ValueError("unknown reason")
+    return DeclineReason(code, "")

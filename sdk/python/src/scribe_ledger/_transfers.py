@@ -313,7 +313,8 @@ def _may_have_written(item: Decision | ServerError) -> bool:
 
 
 def _take_unverified(request: TransferRequest, decision: Decision) -> TransferResult:
+    seq, swept = decision.seq, decision.swept
     if decision.outcome != "applied":
-        return TransferResult(decision.outcome, decision.seq, reason=decision.reason)
-    receipt = Receipt(decision.seq, decision.time, request.entries, balances=decision.balances)
-    return TransferResult("applied", decision.seq, receipt=receipt)
+        return TransferResult(decision.outcome, seq, reason=decision.reason, swept=swept)
+    receipt = Receipt(seq, decision.time, request.entries, balances=decision.balances)
+    return TransferResult("applied", seq, receipt=receipt, swept=swept)

@@ -91,7 +91,7 @@ class Verification:
         self.reads = ProvenReads(
             transport, driver, inclusions, keys, sizes, ranges, queries, changes, subjects
         )
-        self.statements = StatementChecks(answers, access)
+        self.statements = StatementChecks(answers, access, self.reached)
         self.amounts = AmountChecks(transport, answers, places)
         comparison = Comparison(driver, answers)
         self.evidence = EvidenceChecks(trust, own, access, sizes, pages, comparison, max_age)
