@@ -252,7 +252,11 @@ def test_a_capture_releases_no_other_amount(
     step: str | None, released: int, rest: int, is_exact: bool
 ) -> None:
     request = TransferRequest(Capture("t", [Add("b", 5)], step=step, exceed=not step))
-    adds = ("a+held", -released, {"min": "0"}), ("a", rest, {}), ("b", 5, {})
+    adds: list[tuple[str, int, dict[str, Any]]] = [
+        ("a+held", -released, {"min": "0"}),
+        ("a", rest, {}),
+        ("b", 5, {}),
+    ]
     record = to_record(request.salt, {"hold": {"action": "capture", "step": step}}, *adds)
     assert request.is_exact(record) == is_exact
 
