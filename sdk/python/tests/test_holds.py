@@ -32,6 +32,8 @@ from scribe_ledger import (
 from scribe_ledger.testing import Node, run_node
 
 VECTORS = (Path(__file__).parents[2] / "testdata/holds.json").read_text("utf-8")
+SWEEPS = (Path(__file__).parents[2] / "testdata/sweeps.json").read_text("utf-8")
+ORDERS = [(text, steps) for text in (VECTORS, SWEEPS) for steps in json.loads(text)["orders"]]
 
 
 @pytest.fixture(scope="module")
@@ -78,16 +80,33 @@ async def expire(url: str, key: str, want: str) -> str:
     return str(fields.get("outcome") or fields["code"])
 
 
+async def submit(client: Any, fields: dict[str, Any]) -> Any:
+    """Make the call of a vector. Its fields are those of the request, and of its hold or sweep."""
+    key, adds = fields["key"], to_adds(fields.get("adds", []))
+    names = "step", "exceed", "force", "data", "subject"
+    options = {name: fields[name] for name in names if name in fields}
+    match fields.get("action"):
+        case None:
+            call = client.transfer(key, adds, **options)
+        case "reserve":
+            call = client.reserve(key, adds[0], fields["timeout"], **options)
+        case "increase":
+            call = client.increase(key, amount=int(fields["amount"]), **options)
+        case "capture":
+            call = client.capture(key, adds, **options)
+        case "void":
+            call = client.void(key, **options)
+        case "sweep":
+            up_to = int(fields["up_to"]) if "up_to" in fields else None
+            call = client.sweep(key, fields["from"], fields["to"], up_to=up_to, **options)
+        case action:
+            raise ValueError(f"unknown action {action}")
+    return await result_of(call)
+
+
 async def run_step(client: Any, key: str, call: dict[str, Any]) -> str:
-    adds = to_adds(call.get("adds", []))
     try:
-        match call["action"]:
-            case "reserve":
-                result = await result_of(client.reserve(key, adds[0], call["timeout"]))
-            case "capture":
-                result = await result_of(client.capture(key, adds))
-            case _:
-                result = await result_of(client.void(key))
+        result = await submit(client, call | {"key": key})
     except scribe.HoldNotFoundError:
         return "hold_not_found"
     except scribe.HoldExceededError:
@@ -97,11 +116,12 @@ async def run_step(client: Any, key: str, call: dict[str, Any]) -> str:
 
     assert bool(result.proven) == bool(client.pin)
     assert not result.amounts_unproven or "max" in call["adds"][0]
-    return f"{result.outcome}:{result.reason.code}" if result.reason else str(result.outcome)
+    detail = result.reason.code if result.reason else result.swept
+    return str(result.outcome) if detail is None else f"{result.outcome}:{detail}"
 
 
-async def run_order(url: str, client: Any, steps: list[Any]) -> None:
-    vectors = json.loads(VECTORS.replace("{n}", uuid.uuid4().hex))
+async def run_order(url: str, client: Any, text: str, steps: list[Any]) -> None:
+    vectors = json.loads(text.replace("{n}", uuid.uuid4().hex))
     key = vectors["key"]
     await result_of(client.transfer(f"{key}/opening", to_adds(vectors["opening"])))
 
@@ -117,16 +137,15 @@ async def run_order(url: str, client: Any, steps: list[Any]) -> None:
 
 
 def test_vectors(node: Node, ledger: Client) -> None:
-    for steps in json.loads(VECTORS)["orders"]:
-        asyncio.run(run_order(node.url, ledger, steps))
+    for text, steps in ORDERS:
+        asyncio.run(run_order(node.url, ledger, text, steps))
 
 
 @pytest.mark.parametrize("verifies", [False, True])
 def test_vectors_in_concurrent_tasks(node: Node, verifies: bool) -> None:
     async def main() -> None:
         async with AsyncClient(node.url, verify=node.verifier_key if verifies else None) as client:
-            orders = json.loads(VECTORS)["orders"]
-            await asyncio.gather(*(run_order(node.url, client, steps) for steps in orders))
+            await asyncio.gather(*(run_order(node.url, client, *order) for order in ORDERS))
 
     asyncio.run(main())
 

@@ -7,9 +7,11 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from datetime import timedelta
 from functools import partial
+from pathlib import Path
 from typing import Any
 
 import pytest
+from test_holds import submit
 from test_transfers import on_path, outcomes
 
 import scribe_ledger as scribe
@@ -42,11 +44,12 @@ READERS = {
     "narrow": {"role": "reader", "prefixes": ["bank/eur/"]},
 }
 OTHERS = "/v1/proof/answer?values=1"
+VECTORS = (Path(__file__).parents[2] / "testdata/posted.json").read_text("utf-8")
 
 
 @pytest.fixture(scope="module")
 def node() -> Iterator[Node]:
-    with run_node(rules=RULES, access_keys=READERS) as node:
+    with run_node(rules=[RULES, json.loads(VECTORS)["rules"]], access_keys=READERS) as node:
         yield node
 
 
@@ -105,6 +108,49 @@ def card(admin: Client, prefix: str) -> Card:
 
 def describe(lines: Iterable[PostedLine]) -> list[tuple[int | None, int | None, Any]]:
     return [(e.amount, e.balance, "?" if e.data_unavailable else e.data) for e in lines]
+
+
+def to_vector(result: PostedLine | scribe.OpenHold) -> dict[str, Any]:
+    fields = result.to_dict() | {"amount": str(result.amount)}
+    if isinstance(result, PostedLine):
+        fields["balance"] = str(result.balance)
+    else:
+        fields["timeout"] = (result.deadline - result.time).total_seconds()
+    omitted = "seq", "time", "writer", "deadline", "proven"
+    return {name: value for name, value in fields.items() if value and name not in omitted}
+
+
+@pytest.mark.parametrize("kind", ["unverified", "admin"])
+@pytest.mark.parametrize("name", [s["name"] for s in json.loads(VECTORS)["scenarios"]])
+def test_vectors(
+    node: Node, admin: Client, proxy: Proxy, prefix: str, name: str, kind: str
+) -> None:
+    scenarios = json.loads(VECTORS.replace("{n}", prefix.rstrip("/")))["scenarios"]
+    [scenario] = (scenario for scenario in scenarios if scenario["name"] == name)
+    for write in scenario["writes"]:
+        if "terms" in write:
+            assert write["terms"] == {"state": "frozen"}
+            admin.freeze_account(write["account"])
+            continue
+        sweep = write["sweep"] | {"action": "sweep"} if "sweep" in write else {}
+        assert asyncio.run(submit(admin, write | write.get("hold", sweep))).outcome == "applied"
+
+    with connect(node, proxy, kind) as client:
+        for view in scenario["views"]:
+            account = view["account"]
+            lines = list(client.posted_statement(account))
+            assert list(map(to_vector, lines)) == view["lines"]
+            assert read_in_pages(client, account, 1) == lines
+            assert list(map(to_vector, client.open_holds(account))) == view["holds"]
+
+
+def read_in_pages(client: Client, account: str, limit: int) -> list[PostedLine]:
+    lines: list[PostedLine] = []
+    before = None
+    while page := list(client.posted_statement(account, before=before, limit=limit)):
+        lines += page
+        before = page[-1].seq
+    return lines
 
 
 def test_lines(card: Card, reader: Client) -> None:
@@ -189,13 +235,7 @@ def test_lines_sum_to_the_posted_balance_across_pages(card: Card, reader: Client
     lines = list(reader.posted_statement(card.account))
     assert [line.amount for line in reversed(lines)] == [*want, -150]
     assert lines[0].balance == sum(want) - 150
-
-    paged: list[PostedLine] = []
-    while page := list(
-        reader.posted_statement(card.account, before=paged[-1].seq if paged else None, limit=23)
-    ):
-        paged += page
-    assert paged == lines
+    assert read_in_pages(reader, card.account, 23) == lines
 
 
 def test_a_missing_description_leaves_its_line(
@@ -298,7 +338,7 @@ def test_units(node: Node, admin: Client, proxy: Proxy) -> None:
         with pytest.raises(scribe.ForbiddenError):
             narrow.unit(keys[1])
 
-        for body in b'{"unit":1}', b'{"unit":"EUR","scale":39}', b"[]":
+        for body in b'{"key":"a","unit":1}', b'{"key":"a","unit":"EUR","scale":39}', b"{}":
             proxy.handle = partial(replace_body, body)
             with pytest.raises(scribe.ProtocolError):
                 narrow.unit(keys[0])

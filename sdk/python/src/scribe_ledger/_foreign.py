@@ -67,6 +67,7 @@ _FORMS: dict[str, Form] = {
     "/v1/batch": _has_field("first_seq", "tree_size"),
     "/v1/transfers": _has_field("results", "outcome"),
     "/v1/terms/": _has_field("terms"),
+    "/v1/units/": _has_field("key", "key_b64"),
     "/v1/stream": _has_field("seq", "first_seq", "tree_size", "detail"),
     "/v1/idempotency/": _has_field("first_seq"),
     "/v1/index": _has_field("entries", "indexes"),
