@@ -31,13 +31,13 @@ var (
 	index/query index/rebuild index/status inspect join key key/add key/list key/new key/recover key/revoke key/rotate
 	leave login logout members outcome pay promote put range readers reconcile recover region region/failback
 	region/failover region/tail restore scrub seal signing signing/keygen signing/rotate statement status store
-	store/take subject subject/backup subject/hold subject/list subject/plaintext subject/receipt subject/record-loss
+	store/take sweep subject subject/backup subject/hold subject/list subject/plaintext subject/receipt subject/record-loss
 	subject/records subject/release subject/restore subject/rotate-master subject/show tamper-demo tenant tenant/close
 	tenant/create tenant/expire tenant/hold tenant/list tenant/release tenant/resume-expiry tenant/retention
 	tenant/show tier tier/copy tier/evict tier/status transfer trust trust/accept-loss trust/forget trust/show upgrade
 	upgrade/confirm verify version
 	accounts accounts/close accounts/drop accounts/freeze accounts/limit accounts/set accounts/show accounts/unfreeze
-	holds holds/capture holds/expire holds/reserve holds/void
+	holds holds/capture holds/expire holds/increase holds/reserve holds/void
 	init init/member init/rehearsal`)
 )
 
