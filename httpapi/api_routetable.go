@@ -162,7 +162,7 @@ func (h proofHandler) routes() []routeSpec {
 		// Values and queries require ReadStored.
 		{pattern: "POST /v1/proof/answer", class: classStateProof, handler: on(proofHandler.proveAnswer),
 			needs: anyOf(access.Inspect), audit: notAudited, common: true,
-			params: paramNames(freshParams, "values ledger_tree")},
+			params: paramNames(freshParams, "values reservations ledger_tree")},
 
 		{pattern: "POST /v1/proof/audit", class: classEvidence, handler: on(proofHandler.proveAudit),
 			needs: anyOf(access.Inspect), audit: notAudited},
