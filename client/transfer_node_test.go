@@ -164,7 +164,7 @@ func TestListMixesTransfersAndHolds(t *testing.T) {
 			newPayment("2", annAccount, shopAccount, 70),
 			newPayment("2", annAccount, shopAccount, 70),
 			newHoldStep("missing", client.HoldCapture, shopAccount, 1),
-		}}, "applied", "declined:0 by rules", "applied", "applied", "applied", "conflict", "applied", "applied_before", "hold_not_found")
+		}}, "applied", "declined:0 by rules", "applied", "applied", "applied", "conflict:hold_captured", "applied", "applied_before", "hold_not_found")
 
 		stored, err := server.Client.Get(t.Context(), "transfers/voided+close", client.GetOptions{})
 		if err != nil || !bytes.Contains(stored.Data, []byte(`"data":"cancelled"`)) {

@@ -72,7 +72,7 @@ func checkBatch(t testing.TB, ops []Op) ([]Demand, error) {
 		if stored[key] == nil {
 			return nil, nil
 		}
-		return &Version{ContentType: integer.TransferContentType, Value: stored[key].Encode()}, nil
+		return &Version{ContentType: integer.TransferContentType, Value: batch(key, *stored[key])[0].Value}, nil
 	}})
 }
 
@@ -144,7 +144,7 @@ func TestRulesOfWrites(t *testing.T) {
 		"a payment from a held amount":  {pay(release, credit(bob, "50")), RuleHold, release.Key},
 		"a partial capture":             {ops: capture(release, credit(child, "20"), credit(bob, "30"))},
 		"a capture with counters":       {ops: capture(release, credit(child, "0"), credit(bob, "50"), credit(ann, "50"), credit(bank, "-50"))},
-		"a capture above the hold":      {capture(release, credit(child, "-1"), credit(bob, "51")), RuleHold, "transfers/open+close"},
+		"a capture above the hold":      {capture(release, credit(child, "-1"), credit(bob, "51")), RuleDecidedBy, "transfers/open+close"},
 		"a capture that keeps the rest": {capture(debit(release.Key, "30"), credit(child, "0"), credit(bob, "30")), RuleHold, "transfers/open+close"},
 		"a capture in another unit":     {capture(release, credit(child, "0"), credit(annUSD, "50")), RuleBalanced, "transfers/open+close"},
 		"a capture without a maximum":   {capture(release, credit(child, "0"), credit(child, "50")), RuleMaximum, child},

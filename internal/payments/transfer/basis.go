@@ -19,13 +19,14 @@ type Basis struct {
 }
 
 // BasisOf returns the basis on which r would have given a valid record. It reports false if that record is of
-// another kind than r, or has another id, timeout or cap.
+// another kind than r, or has another id, timeout, cap or direction.
 func (r *Request) BasisOf(stored *Record) (_ Basis, isSameKind bool) {
 	switch {
 	case stored.IsEarlyVoid() || !isSame(stored.Hold, r.recordedHold()) || !isSame(stored.Sweep, r.recordedSweep()):
 		return Basis{}, false
 	case r.Sweep != nil:
-		return Basis{Amount: stored.Swept(), Floor: stored.Adds[0].Min}, true
+		// The amounts of an empty sweep do not show its direction.
+		return Basis{Amount: stored.Swept(), Floor: stored.Adds[0].Min}, stored.Adds[0].Key == r.Sweep.From
 	case r.FollowsReservation():
 		return Basis{Payer: stored.Payer(), Amount: new(big.Int).Neg(stored.HeldChange())}, true
 	}
