@@ -28,6 +28,7 @@ import {
   rebuildIndex,
   toSearch,
 } from "./indexes.js";
+import { type OpenHold, type OpenHoldsOptions, readOpenHolds } from "./openholds.js";
 import {
   type BatchOp,
   type Operation,
@@ -69,6 +70,7 @@ import {
   toSeq,
 } from "./options.js";
 import { requireNoPlaintext } from "./plaintexterror.js";
+import { type PostedLine, readPostedStatement } from "./posted.js";
 import { type Auditable, type Audited, addConfirmation, checkAudited } from "./proven/audits.js";
 import { type Inclusion, proveInclusion } from "./proven/inclusion.js";
 import { proveListed } from "./proven/pageinclusion.js";
@@ -79,7 +81,12 @@ import { repeatIfRetired } from "./proven/retired.js";
 import { type CheckedWrite, sendChecked } from "./proven/writes.js";
 import { PlainReader, type Reader, type Target, versionsOf } from "./reader.js";
 import { type SubjectRecordsOptions, type SubjectSearchOptions, readRecords } from "./records.js";
-import { type StatementLine, type StatementOptions, readStatement } from "./statement.js";
+import {
+  type Source as StatementSource,
+  type StatementLine,
+  type StatementOptions,
+  readStatement,
+} from "./statement.js";
 import {
   type ErasureReceipt,
   type ListedSubject,
@@ -114,10 +121,18 @@ import {
 import { type TransactOptions, type TransactResult, transact } from "./transact.js";
 import type { Transaction } from "./transaction.js";
 import { Transfers } from "./transfer/call.js";
-import type { HoldCall, ReserveOptions, VoidOptions } from "./transfer/holds.js";
+import type {
+  CaptureOptions,
+  HoldCall,
+  IncreaseOptions,
+  ReserveOptions,
+  VoidOptions,
+} from "./transfer/holds.js";
 import type { Transfer, TransferAdd, TransferOptions } from "./transfer/request.js";
 import type { TransferResult } from "./transfer/result.js";
+import type { SweepCall, SweepOptions } from "./transfer/sweeps.js";
 import { flushWriters } from "./unflushed.js";
+import { type Unit, readUnit } from "./unit.js";
 import { parseAuditor } from "./verify/audit.js";
 import { type Checkpoint, parseVerifiers } from "./verify/note.js";
 import { watch } from "./watch.js";
@@ -252,16 +267,48 @@ export class Client extends Closable {
    */
   async *statement(key: Data, options: StatementOptions = {}): AsyncGenerator<StatementLine, void> {
     checkOptions(options, KNOWN.statement);
-    const source = { transport: this.#transport, reader: this.#reader, prover: this.#prover };
-    for await (const line of readStatement(
-      source,
-      toKey(key),
-      options,
-      this.#readContext(options),
-    )) {
+    const context = this.#readContext(options);
+    for await (const line of readStatement(this.#statementSource, toKey(key), options, context)) {
       options.signal?.throwIfAborted();
       yield line;
     }
+  }
+
+  /**
+   * Lists what was posted to an account, newest first: one line for each transfer or capture, and
+   * none for money that is only held. `limit` counts these lines. A verifying client proves the
+   * amounts. A server can hide a line's transfer or data, but cannot change them.
+   */
+  async *postedStatement(
+    account: Data,
+    options: StatementOptions = {},
+  ): AsyncGenerator<PostedLine, void> {
+    checkOptions(options, KNOWN.statement);
+    const [key, context] = [toKey(account), this.#readContext(options)];
+    for await (const line of readPostedStatement(this.#statementSource, key, options, context)) {
+      options.signal?.throwIfAborted();
+      yield line;
+    }
+  }
+
+  /**
+   * Returns the holds of an account that have money left, newest first. It reads back to the oldest
+   * of them, and throws if the access key may not read their records.
+   */
+  async openHolds(account: Data, options: OpenHoldsOptions = {}): Promise<OpenHold[]> {
+    checkOptions(options, ["before", "signal"]);
+    return readOpenHolds(
+      this.#statementSource,
+      toKey(account),
+      options,
+      this.#readContext(options),
+    );
+  }
+
+  /** Returns the unit and the scale that a book gives an account. The result is not verified. */
+  async unit(account: Data, options: CallOptions = {}): Promise<Unit> {
+    checkOptions(options, ["signal"]);
+    return readUnit(this.#transport, toKey(account), { signal: options.signal });
   }
 
   /** Lists live keys in order, all from one state of the ledger. */
@@ -452,15 +499,24 @@ export class Client extends Closable {
   }
 
   /**
-   * Decides up to 10,000 transfers and steps of holds in order, in few requests, and returns one
-   * result for each. It throws only if one is invalid, and then sends none. Repeat those whose
+   * Decides up to 10,000 transfers, sweeps and steps of holds in order, in few requests, and returns
+   * one result for each. It throws only if one is invalid, and then sends none. Repeat those whose
    * outcome is "unknown".
    */
   transferMany(
-    transfers: readonly (Transfer | HoldCall)[],
+    transfers: readonly (Transfer | HoldCall | SweepCall)[],
     options: CallOptions = {},
   ): Promise<TransferResult[]> {
     return this.#transfers.runMany(transfers, options);
+  }
+
+  /**
+   * Is like `transfer`, but moves what `from` has above its minimum, or above 0 if that is greater,
+   * and at most `upTo`. The result has that amount as `swept`. A sweep of an empty account moves 0,
+   * and uses up its key.
+   */
+  sweep(key: Data, from: Data, to: Data, options: SweepOptions = {}): Promise<TransferResult> {
+    return this.#transfers.sweep(key, from, to, options);
   }
 
   /**
@@ -473,23 +529,37 @@ export class Client extends Closable {
   }
 
   /**
-   * Pays `adds` from the hold that was reserved under `key`, and returns the rest to its payer. The
-   * result is "conflict" if the hold was declined, voided or captured with other content. A capture
-   * is never declined: HoldNotFoundError, HoldExceededError and the rejection of an add append
-   * nothing, and leave the hold as it is.
+   * Adds a positive amount to the hold that was reserved under `key`, once for each `step`. It can be
+   * declined like a reservation, and is a "conflict" if the hold is closed. It throws a
+   * HoldNotFoundError if the reservation has not arrived.
+   */
+  increase(
+    key: Data,
+    step: string,
+    amount: Amount,
+    options: IncreaseOptions = {},
+  ): Promise<TransferResult> {
+    return this.#transfers.increase(key, step, amount, options);
+  }
+
+  /**
+   * Pays `adds` from the hold that was reserved under `key`. Without `step`, it also closes the hold,
+   * and returns the rest to its payer. The result is "conflict" if the hold was declined or is closed,
+   * or if the capture was made with other content. A capture is never declined: HoldNotFoundError,
+   * HoldExceededError and the rejection of an add append nothing, and leave the hold as it is.
    */
   capture(
     key: Data,
     adds: readonly TransferAdd[],
-    options: TransferOptions = {},
+    options: CaptureOptions = {},
   ): Promise<TransferResult> {
     return this.#transfers.capture(key, adds, options);
   }
 
   /**
-   * Returns the whole hold that was reserved under `key` to its payer. The result is "conflict" if
-   * the hold was captured. It is "declined" if the reservation was declined or has not arrived; then
-   * no reservation under `key` will ever hold money.
+   * Returns what is left of the hold under `key` to its payer. The result is "conflict" after a final
+   * capture. It is "declined" if the reservation was declined or has not arrived; then no reservation
+   * under `key` will ever hold money.
    */
   void(key: Data, options: VoidOptions = {}): Promise<TransferResult> {
     return this.#transfers.void(key, options);
@@ -829,6 +899,10 @@ export class Client extends Closable {
       prover: this.#prover,
     });
     return this.#lazyTransfers;
+  }
+
+  get #statementSource(): StatementSource {
+    return { transport: this.#transport, reader: this.#reader, prover: this.#prover };
   }
 
   get #subjects(): Subjects {

@@ -128,12 +128,12 @@ export class RuleViolatedError extends ServerError {
   }
 }
 
-/** A capture has found no reservation. Nothing was appended, so repeat the call later. */
+/** An increase or a capture has found no reservation. Nothing was appended, so repeat the call later. */
 export class HoldNotFoundError extends ScribeError {
   override name = "HoldNotFoundError";
 }
 
-/** A capture takes more than was reserved. Nothing was appended, and the hold stays open. */
+/** A capture takes more than its hold has left. Nothing was appended, and the hold stays open. */
 export class HoldExceededError extends ScribeError {
   override name = "HoldExceededError";
 }

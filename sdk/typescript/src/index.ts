@@ -74,6 +74,7 @@ export type { Fetch } from "./http/fetch.js";
 export type { Source } from "./http/upload.js";
 export type { Index } from "./indexes.js";
 export type { Coverage, ProvenEntry } from "./offline.js";
+export type { OpenHold, OpenHoldsOptions } from "./openholds.js";
 export type { BatchOp } from "./operation.js";
 export type {
   AddOptions,
@@ -107,6 +108,7 @@ export type { Inclusion } from "./proven/inclusion.js";
 export type { TrustStore } from "./proven/store.js";
 export type { Erasure } from "./options.js";
 export type { Plaintext } from "./plaintext.js";
+export type { PostedLine } from "./posted.js";
 export type { Remains } from "./remains.js";
 export type {
   ErasureReceipt,
@@ -129,10 +131,18 @@ export type { LimitOptions, TermsOptions, TermsReceipt } from "./termswrite.js";
 export type { Path, PathInput } from "./trace.js";
 export type { TransactOptions, TransactResult } from "./transact.js";
 export type { Transaction } from "./transaction.js";
-export type { HoldCall, ReserveOptions, VoidOptions } from "./transfer/holds.js";
+export type {
+  CaptureOptions,
+  HoldCall,
+  IncreaseOptions,
+  ReserveOptions,
+  VoidOptions,
+} from "./transfer/holds.js";
 export type { DeclineReason, HoldStep, TransferRecord } from "./transfer/parse.js";
 export type { Transfer, TransferAdd, TransferOptions } from "./transfer/request.js";
-export type { TransferResult } from "./transfer/result.js";
+export type { ConflictReason, TransferResult } from "./transfer/result.js";
+export type { SweepCall, SweepOptions } from "./transfer/sweeps.js";
+export type { Unit } from "./unit.js";
 export type { Confirmation } from "./verify/audit.js";
 export type { IndexCoverage, IndexField } from "./verify/definition.js";
 export type { Signer } from "./verify/keyhistory.js";

@@ -10,13 +10,21 @@ import { check, checkArgument, hasCode } from "./errors.js";
 import type { Context, Transport } from "./http/transport.js";
 import { type FilterOptions, type Seq, toSeq } from "./options.js";
 import { requestAnswer } from "./proven/answers.js";
-import { timeParameter } from "./http/url.js";
+import { type Query, timeParameter, withQuery } from "./http/url.js";
 import { GUARANTEES } from "./proven/choice.js";
 import { failProof } from "./proven/failure.js";
 import type { Using } from "./proven/prover.js";
 import { requireReached } from "./proven/reached.js";
 import { PlainReader, type Reader } from "./reader.js";
-import { type Line, type LineTransfer, type Shown, findTransfers } from "./transfer/lines.js";
+import {
+  type FoundTransfer,
+  type Line,
+  type LineTransfer,
+  type ReadValues,
+  type Shown,
+  describeTransfer,
+  findTransfers,
+} from "./transfer/lines.js";
 import { envelopeOf } from "./verify/envelope.js";
 import { verifyStatus } from "./verify/erasure.js";
 import { isExpiry } from "./verify/expiry.js";
@@ -25,9 +33,8 @@ import { encodeAnswerRequest } from "./verify/stateproof/answer.js";
 import { verifyShown } from "./verify/stateproof/view.js";
 
 /** A page of lines needs at most 10,000 other entries, which is one request. */
-const PAGE_LINES = 100;
+export const PAGE_LINES = 100;
 const MAX_BATCH = 100;
-const WITH_VALUES = "?values=1";
 
 export interface StatementOptions extends Omit<FilterOptions, "filter" | "op" | "keysOnly"> {
   /** Selects the lines with a smaller seq. Pass the last line's `seq` to continue. */
@@ -54,14 +61,22 @@ export interface StatementLine extends LineTransfer {
   incomplete: boolean;
 }
 
-interface Source {
+export interface Source {
   transport: Transport;
   reader: Reader;
   prover?: Using<"transport" | "trust" | "known" | "access" | "answers">;
 }
 
 /** A version of the account, with the preceding one if there is any. */
-type Change = [Listed, Listed | undefined];
+export type Change = [Listed, Listed | undefined];
+
+/** What the batches of a page show. */
+export interface Batches {
+  lines: Line[];
+  transfers: (FoundTransfer | undefined)[];
+  /** All entries that the server has shown. It is undefined if the server has shown none. */
+  found?: ReadonlyMap<bigint, Shown>;
+}
 
 export async function* readStatement(
   source: Source,
@@ -69,8 +84,27 @@ export async function* readStatement(
   options: StatementOptions,
   context: Context,
 ): AsyncGenerator<StatementLine, void> {
-  const { limit = Infinity } = options;
+  for await (const page of readPages(source, key, options, context))
+    yield* toLines(page, await readBatches(source, page, context));
+}
+
+export function toLimit({ limit = Infinity }: StatementOptions): number {
   checkArgument(limit >= 0 && limit === Math.floor(limit), "limit must be an integer of 0 or more");
+  return limit;
+}
+
+/**
+ * Yields the changes of a key, newest first, in pages that are not empty. One request reads up to
+ * `readAhead` versions.
+ */
+export async function* readPages(
+  source: Source,
+  key: ByteString,
+  options: StatementOptions,
+  context: Context,
+  readAhead = 1000,
+): AsyncGenerator<Change[], void> {
+  const limit = toLimit(options);
   const before = toSeq(options.before);
   const [from, to] = toPeriod(options);
   if (limit === 0 || before === 0n) return;
@@ -78,23 +112,24 @@ export async function* readStatement(
   const selector = before ? { seq: before - 1n } : { time: to === undefined ? to : to - 1n };
   // A history is read as of a seq or a time. With both, the time is a filter.
   const period = before ? { toTime: to, query: { to_time: timeParameter(to) } } : {};
-  const listing = { pageSize: Math.min(limit + 1, 1000), keysOnly: false, ...period };
+  const listing = { pageSize: Math.min(limit + 1, readAhead), keysOnly: false, ...period };
   const page: Change[] = [];
   let newer: Listed | undefined;
   let count = 0;
   for await (const listed of source.reader.history(key, selector, listing, context)) {
     const { time } = listed.record;
     if (to !== undefined && time >= to) continue;
-    if (newer && page.push([newer, listed]) === PAGE_LINES)
-      yield* await toLines(source, page.splice(0), context);
+    if (newer) page.push([newer, listed]);
+    if (page.length === PAGE_LINES) yield page.splice(0);
     newer = count++ === limit || time < (from ?? time) ? undefined : listed;
     if (!newer) break;
   }
   if (newer) page.push([newer, undefined]);
-  yield* await toLines(source, page, context);
+  if (page.length > 0) yield page;
 }
 
-function toBalance(listed: Listed | undefined): bigint | undefined {
+/** Returns the balance of a version, or undefined if it is no integer. An absent key counts as 0. */
+export function toBalance(listed: Listed | undefined): bigint | undefined {
   const balance = listed?.record.op === "put" ? balanceOf(listed.value ?? "") : 0n;
   return typeof balance === "bigint" ? balance : undefined;
 }
@@ -107,11 +142,17 @@ export function otherSeqs(own: bigint, batch: Batch | undefined): bigint[] {
   return seqs.filter((seq) => seq !== own);
 }
 
-async function toLines(source: Source, page: Change[], context: Context): Promise<StatementLine[]> {
+/** Reads the other entries of a page's batches. `query` has further parameters of that request. */
+export async function readBatches(
+  source: Source,
+  page: Change[],
+  context: Context,
+  query: Query = {},
+): Promise<Batches> {
   const seqs = [...new Set(page.flatMap(([own]) => otherSeqs(own.record.seq, own.batch)))].sort(
     compare,
   );
-  const found = seqs.length > 0 ? await fetchIncluded(source, seqs, context) : undefined;
+  const found = seqs.length > 0 ? await fetchIncluded(source, seqs, query, context) : undefined;
   const seesAll = found && source.prover && !source.prover.access.scope.hasPrefixes;
   const lines = page.map(([own, older]): Line => {
     const { record, batch } = own;
@@ -127,11 +168,15 @@ async function toLines(source: Source, page: Change[], context: Context): Promis
       balance === undefined || preceding === undefined ? undefined : balance - preceding;
     return { seq: record.seq, key: record.key, amount, shown };
   });
-  const plain = new PlainReader(source.transport);
-  const transfers = await findTransfers(
-    lines,
-    async (keys, seq) => (await plain.fetchMany(keys, { seq }, context)).listed,
-  );
+  return { lines, transfers: await findTransfers(lines, toValueReader(source, context)), found };
+}
+
+export function toValueReader({ transport }: Source, context: Context): ReadValues {
+  const plain = new PlainReader(transport);
+  return async (keys, seq) => (await plain.fetchMany(keys, { seq }, context)).listed;
+}
+
+function toLines(page: Change[], { lines, transfers, found }: Batches): StatementLine[] {
   return page.map(([own], i) => {
     const [{ batch }, { amount, shown }] = [own, lines[i]];
     const entry = new Entry(own);
@@ -142,7 +187,7 @@ async function toLines(source: Source, page: Change[], context: Context): Promis
       amount,
       balance: toBalance(own),
       entry,
-      ...transfers[i],
+      ...(transfers[i] && describeTransfer(transfers[i])),
       others: others.map((other) => new Entry({ ...other, batch })),
       incomplete:
         (batch?.count ?? 0) > (found ? MAX_BATCH : 1) ||
@@ -152,14 +197,20 @@ async function toLines(source: Source, page: Change[], context: Context): Promis
 }
 
 /** Returns the entries that the server shows, or undefined if it has no such proofs. */
-async function fetchIncluded({ transport, prover }: Source, seqs: bigint[], context: Context) {
+async function fetchIncluded(
+  { transport, prover }: Source,
+  seqs: bigint[],
+  query: Query,
+  context: Context,
+) {
+  const parameters = withQuery("", { values: true, ...query });
   const fetchUnverified = async () => {
     const body = encodeAnswerRequest(0n, [], seqs, "");
-    const reply = await requestAnswer(transport, body, context, WITH_VALUES);
+    const reply = await requestAnswer(transport, body, context, parameters);
     return verifyShown(reply.proof, new Map());
   };
   const shown = await (
-    prover?.answers.include(seqs, context, WITH_VALUES).catch(failProof) ?? fetchUnverified()
+    prover?.answers.include(seqs, context, parameters).catch(failProof) ?? fetchUnverified()
   ).catch((error: unknown) => {
     if (!hasCode(error, "proof_unavailable")) throw error;
   });

@@ -12,10 +12,14 @@ const UNCOVERED = {
     "acceptLoss close usesSignedAnswers",
   "only encodes the argument of a covered method": "putJson",
   "differs from the covered freezeAccount only in its state": "closeAccount reopenAccount",
+  "proves its records like the covered reserve and capture; steps.test.ts alters its requests":
+    "increase sweep",
+  "makes the verified reads of the covered statement; posted.test.ts alters its responses":
+    "openHolds postedStatement",
   "only calls the covered method history, for keys that are the server's claim":
     "plaintextVersions",
   "returns the server's claim, as its documentation says":
-    "describeSubject indexes subjects tenant tenants uncovered",
+    "describeSubject indexes subjects tenant tenants uncovered unit",
   "is an operator's request, whose response has no proof": `addIndex closeTenant createTenant
     dropIndex expire hold holdTenant issueAccessKey rebuildIndex release releaseTenant resumeExpiry
     revokeAccessKey setRetention`,

@@ -12,7 +12,7 @@ import {
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { toByteString, toBytes } from "../dist/base/bytes.js";
 import { otherSeqs } from "../dist/statement.js";
-import { type Shown, findTransfers } from "../dist/transfer/lines.js";
+import { type Shown, describeTransfer, findTransfers } from "../dist/transfer/lines.js";
 import { Ledger, collect, loadVectors, tampering } from "./harness.js";
 
 const ledger = new Ledger().withErasure();
@@ -142,9 +142,8 @@ test.each(loadVectors<TransferVector>("statement_transfers"))("vector: $name", a
   const shown = entries.filter(({ record }) => wanted.includes(record.seq)) as Shown[];
   const amount = v.line.amount === null ? undefined : BigInt(v.line.amount);
   const line = { seq, key: toByteString(v.line.key), amount, shown };
-  expect(await findTransfers([line], () => expect.unreachable())).toEqual([
-    v.want ? { transferKey: v.want } : undefined,
-  ]);
+  const [found] = await findTransfers([line], () => expect.unreachable());
+  expect(found && describeTransfer(found)).toEqual(v.want ? { transferKey: v.want } : undefined);
 });
 
 describe("large payouts", () => {

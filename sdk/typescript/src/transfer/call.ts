@@ -1,6 +1,7 @@
-// The calls `transfer`, `transferMany`, `reserve`, `capture` and `void`:
+// The calls `transfer`, `transferMany` and `sweep`, and those of holds:
 // docs/reference/format/transfer.md#lists-in-the-clients.
 
+import type { Amount } from "../balance.js";
 import type { CallOptions } from "../base/async.js";
 import type { Data } from "../base/bytes.js";
 import {
@@ -18,7 +19,9 @@ import { repeatUntilProven } from "../proven/unproven.js";
 import { Combiner } from "./combiner.js";
 import { Failures } from "./failures.js";
 import {
+  type CaptureOptions,
   type HoldCall,
+  type IncreaseOptions,
   type ReserveOptions,
   type VoidOptions,
   parseHoldCall,
@@ -34,6 +37,7 @@ import {
 } from "./request.js";
 import { type Decided, type TransferResult, toResult, toUnknown } from "./result.js";
 import { Submission, sendTransfers, verifyResults } from "./send.js";
+import { type SweepCall, type SweepOptions, parseSweepCall } from "./sweeps.js";
 import { toLists, toUndecidedKey } from "./wire.js";
 
 const MAX_TRANSFERS = 10_000;
@@ -64,12 +68,26 @@ export class Transfers {
     return this.runSingle(parseHoldCall({ hold: "reserve", key, debit, ...content }), signal);
   }
 
+  async increase(
+    key: Data,
+    step: string,
+    amount: Amount,
+    options: IncreaseOptions,
+  ): Promise<TransferResult> {
+    checkOptions(options, ["force", "data", "subject", "signal"]);
+    const { signal, ...content } = options;
+    return this.runSingle(
+      parseHoldCall({ hold: "increase", key, step, amount, ...content }),
+      signal,
+    );
+  }
+
   async capture(
     key: Data,
     adds: readonly TransferAdd[],
-    options: TransferOptions,
+    options: CaptureOptions,
   ): Promise<TransferResult> {
-    checkOptions(options, ["data", "subject", "signal"]);
+    checkOptions(options, ["step", "exceed", "force", "data", "subject", "signal"]);
     const { signal, ...content } = options;
     return this.runSingle(parseHoldCall({ hold: "capture", key, adds, ...content }), signal);
   }
@@ -80,8 +98,15 @@ export class Transfers {
     return this.runSingle(parseHoldCall({ hold: "void", key, data }), signal);
   }
 
+  async sweep(key: Data, from: Data, to: Data, options: SweepOptions): Promise<TransferResult> {
+    checkOptions(options, ["upTo", "data", "subject", "signal"]);
+    const { signal, upTo, ...content } = options;
+    const sweep = { from, to, ...("upTo" in options && { upTo }) };
+    return this.runSingle(parseSweepCall({ key, sweep, ...content }), signal);
+  }
+
   async runMany(
-    transfers: readonly (Transfer | HoldCall)[],
+    transfers: readonly (Transfer | HoldCall | SweepCall)[],
     options: CallOptions,
   ): Promise<TransferResult[]> {
     checkOptions(options, ["signal"]);
@@ -189,13 +214,11 @@ export class Transfers {
   }
 }
 
-function parseListed(transfer: Transfer | HoldCall, index: number): Submission {
+function parseListed(transfer: Transfer | HoldCall | SweepCall, index: number): Submission {
   try {
-    const isStep = "hold" in Object(transfer);
-    const request = isStep
-      ? parseHoldCall(transfer as HoldCall)
-      : parseTransfer(transfer as Transfer);
-    return new Submission(request);
+    if ("hold" in Object(transfer)) return new Submission(parseHoldCall(transfer as HoldCall));
+    if ("sweep" in Object(transfer)) return new Submission(parseSweepCall(transfer as SweepCall));
+    return new Submission(parseTransfer(transfer as Transfer));
   } catch (error) {
     if (!(error instanceof InvalidArgumentError)) throw error;
     throw new InvalidArgumentError(`transfer ${index}: ${error.message}`);
@@ -206,6 +229,7 @@ function parseListed(transfer: Transfer | HoldCall, index: number): Submission {
 function markUndecided(undecided: Set<string>, request: TransferRequest): void {
   undecided.add(toUndecidedKey(request.key));
   for (const { key } of toRecordedAdds(request)) undecided.add(key);
+  if (request.sweep) undecided.add(request.sweep.from).add(request.sweep.to);
 }
 
 function isUnproven(result: Result): result is { error: UnprovenWriteError } {

@@ -1,19 +1,27 @@
 // Validates the steps of a hold: docs/reference/format/transfer.md#the-calls-of-a-hold.
 
+import { type Amount, isInRange, toInteger } from "../balance.js";
 import type { Data } from "../base/bytes.js";
 import { MAX_KEY_BYTES } from "../base/keyrange.js";
 import { InvalidArgumentError, checkArgument } from "../errors.js";
 import { checkOptions } from "../options.js";
-import { HELD_SUFFIX, type HoldStep, MAX_TIMEOUT_MS, type RequestedAdd } from "./parse.js";
 import {
   CLOSE_SUFFIX,
   DATA_SUFFIX,
+  HELD_SUFFIX,
+  type HoldStep,
+  MAX_TIMEOUT_MS,
+  type RequestedAdd,
+  isStepId,
+} from "./parse.js";
+import {
   type Transfer,
   type TransferAdd,
   type TransferOptions,
   type TransferRequest,
   parseAdd,
   parseFields,
+  parseFlag,
   sumOf,
 } from "./request.js";
 
@@ -27,13 +35,34 @@ export interface ReserveOptions extends TransferOptions {
   timeoutMs: number;
 }
 
+export interface IncreaseOptions extends TransferOptions {
+  /** Lets the debit ignore a freeze and the account's minimum, like the `force` of an add. */
+  force?: boolean;
+}
+
+export interface CaptureOptions extends TransferOptions {
+  /**
+   * Makes the capture partial, so that the hold stays open. The id identifies it among the hold's
+   * increases and partial captures. It has 1 to 256 bytes without `+` or `/`, and is not `data`.
+   */
+  step?: string;
+  /** Lets a final capture pay more than the hold has left, within the payer's limits. */
+  exceed?: boolean;
+  /** Is like `exceed`, but the excess ignores a freeze and the payer's minimum. */
+  force?: boolean;
+}
+
+type IncreaseCall = { key: Data; step: string; amount: Amount } & Omit<IncreaseOptions, "signal">;
+type CaptureCall = Transfer & Omit<CaptureOptions, "signal">;
+
 /** The data of a void is stored, but a later void may have other data. */
 export type VoidOptions = Omit<TransferOptions, "subject">;
 
 /** A step of a hold in `transferMany`. It has the arguments of the call that `hold` names. */
 export type HoldCall =
   | ({ hold: "reserve"; key: Data; debit: TransferAdd } & Omit<ReserveOptions, "signal">)
-  | ({ hold: "capture" } & Transfer)
+  | ({ hold: "increase" } & IncreaseCall)
+  | ({ hold: "capture" } & CaptureCall)
   | ({ hold: "void" } & Pick<Transfer, "key" | "data">);
 
 export function parseHoldCall(call: HoldCall): TransferRequest {
@@ -41,14 +70,17 @@ export function parseHoldCall(call: HoldCall): TransferRequest {
     case "reserve":
       checkOptions(call, ["hold", "key", "debit", "timeoutMs", "data", "subject"]);
       return parseReservation({ ...call, adds: [call.debit] }, call.timeoutMs);
+    case "increase":
+      checkOptions(call, ["hold", "key", "step", "amount", "force", "data", "subject"]);
+      return parseIncrease(call);
     case "capture":
-      checkOptions(call, ["hold", "key", "adds", "data", "subject"]);
+      checkOptions(call, ["hold", "key", "adds", "step", "exceed", "force", "data", "subject"]);
       return parseCapture(call);
     case "void":
       checkOptions(call, ["hold", "key", "data"]);
       return parseStep({ ...call, adds: [] }, { action: "void" });
     default:
-      throw new InvalidArgumentError('hold must be "reserve", "capture" or "void"');
+      throw new InvalidArgumentError('hold must be "reserve", "increase", "capture" or "void"');
   }
 }
 
@@ -59,20 +91,9 @@ export function toRecordedAdds({ hold, adds }: TransferRequest): RequestedAdd[] 
   return [debit, parseAdd({ key: debit.key + HELD_SUFFIX, amount: -debit.amount })];
 }
 
-/** Returns the adds that release a reservation, return the rest, and make the payments. */
-export function toClosingAdds(
-  [debit, held]: RequestedAdd[],
-  payments: RequestedAdd[],
-): RequestedAdd[] {
-  const flags = { ifExists: false, force: false };
-  const release = { key: held.key, amount: debit.amount, ...flags };
-  const rest = { key: debit.key, amount: held.amount - sumOf(payments), ...flags };
-  return [release, rest, ...payments];
-}
-
 function parseReservation(reservation: Transfer, timeoutMs: number): TransferRequest {
-  const isInRange = typeof timeoutMs === "number" && timeoutMs > 0 && timeoutMs <= MAX_TIMEOUT_MS;
-  checkArgument(isInRange, "timeoutMs must be a positive number, up to 100 years");
+  const isValid = typeof timeoutMs === "number" && timeoutMs > 0 && timeoutMs <= MAX_TIMEOUT_MS;
+  checkArgument(isValid, "timeoutMs must be a positive number, up to 100 years");
   const seconds = Math.max(Math.ceil(timeoutMs / 1000), 1);
   const request = parseStep(reservation, { action: "reserve", timeoutMs: seconds * 1000 });
   // This also validates the key and the amount of the held money.
@@ -81,23 +102,51 @@ function parseReservation(reservation: Transfer, timeoutMs: number): TransferReq
   return request;
 }
 
-function parseCapture(capture: Transfer): TransferRequest {
-  const request = parseStep(capture, { action: "capture" });
+function parseIncrease(call: IncreaseCall): TransferRequest {
+  const request = parseStep(
+    { ...call, adds: [] },
+    { action: "increase", step: parseId(call.step) },
+  );
+  const increase = toInteger("amount", call.amount);
+  checkArgument(increase > 0n, `the amount of an increase must be positive, but is ${increase}`);
+  return { ...request, increase, force: parseFlag("force", call.force) };
+}
+
+function parseCapture(call: CaptureCall): TransferRequest {
+  // An unset variable must not make the capture final.
+  const step = "step" in call ? parseId(call.step) : undefined;
+  const force = parseFlag("force", call.force);
+  const exceed = parseFlag("exceed", call.exceed) || force;
+  checkArgument(!exceed || step === undefined, "only a final capture can have exceed or force");
+  const request = parseStep(call, { action: "capture", step });
   const paid = sumOf(request.adds);
   checkArgument(
     paid > 0n,
     `the adds of a capture must sum to a positive amount, but sum to ${paid}`,
   );
-  return request;
+  checkArgument(isInRange(paid), "the sum of a capture's adds must be a signed 128-bit integer");
+  return { ...request, exceed, force };
+}
+
+function parseId(step: unknown): string {
+  checkArgument(
+    typeof step === "string" && isStepId(step),
+    'step must be a text of 1 to 256 bytes without "+" or "/", and not "data"',
+  );
+  return step;
 }
 
 function parseStep(step: Transfer, hold: HoldStep): TransferRequest {
   const request = parseFields(step, hold);
-  const { key, adds } = request;
+  const { key, recordKey, adds } = request;
   checkArgument(!key.endsWith(CLOSE_SUFFIX), `a hold's key must not end in ${CLOSE_SUFFIX}`);
   checkArgument(
     key.length <= MAX_HOLD_KEY_BYTES,
     `a hold's key must have at most ${MAX_HOLD_KEY_BYTES} bytes`,
+  );
+  checkArgument(
+    hold.step === undefined || recordKey.length <= MAX_HOLD_KEY_BYTES,
+    `a hold's key, followed by +step/ and the step, must have at most ${MAX_HOLD_KEY_BYTES} bytes`,
   );
   const isToHeld = adds.some((add) => add.key.endsWith(HELD_SUFFIX));
   checkArgument(!isToHeld, `the key of a hold's add must not end in ${HELD_SUFFIX}`);

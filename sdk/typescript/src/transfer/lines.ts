@@ -5,6 +5,7 @@
 // amount at the line's place.
 
 import { type ByteString, toByteString, toText } from "../base/bytes.js";
+import { compare } from "../base/keyrange.js";
 import { sha256 } from "../base/sha256.js";
 import type { Listed } from "../entry.js";
 import type { LedgerRecord } from "../verify/record.js";
@@ -44,27 +45,52 @@ export interface LineTransfer {
   payees?: string[];
 }
 
+/** A record, with its entry and that entry's value. */
+export interface FoundRecord {
+  entry: LedgerRecord;
+  value: Uint8Array;
+  record: TransferRecord;
+}
+
+/** The transfer of a line. `place` is the index of the line's add. */
+export interface FoundTransfer extends FoundRecord {
+  place: bigint;
+}
+
 /** Returns each line's transfer, if it has one. The lines are newest first. */
 export async function findTransfers(
   lines: Line[],
   read: ReadValues,
-): Promise<(LineTransfer | undefined)[]> {
+): Promise<(FoundTransfer | undefined)[]> {
   const candidates = lines.map(findCandidate);
-  const distinct = new Set(candidates.filter((entry) => entry !== undefined));
-  const values = await readValues([...distinct], read);
-  const records = new Map([...values].map(([entry, value]) => [entry, parseRecord(value)]));
+  const records = await readRecords(candidates, read);
   return lines.map(({ seq, key, amount }, i) => {
-    const entry = candidates[i];
-    const record = entry && records.get(entry);
-    if (!record || record.reason) return undefined;
-    const place = seq - firstAddSeq(record, entry.record.seq);
-    const add = place < 0n ? undefined : record.adds.at(Number(place));
+    const found = records[i];
+    if (!found || found.record.reason) return undefined;
+    const place = seq - firstAddSeq(found.record, found.entry.seq);
+    const add = place < 0n ? undefined : found.record.adds.at(Number(place));
     const isClaimed = add && toByteString(add.key) === key && add.amount === amount;
-    return isClaimed ? describe(toText(entry.record.key), record, place) : undefined;
+    return isClaimed ? { ...found, place } : undefined;
   });
 }
 
-function describe(transferKey: string, record: TransferRecord, place: bigint): LineTransfer {
+/** Returns the record in each entry with that content type, if it is valid and its value can be read. */
+export async function readRecords(
+  entries: (Shown | undefined)[],
+  read: ReadValues,
+): Promise<(FoundRecord | undefined)[]> {
+  const distinct = [...new Set(entries.filter((entry) => entry !== undefined))];
+  const newestFirst = distinct.sort((a, b) => compare(b.record.seq, a.record.seq));
+  const found = new Map<Shown, FoundRecord>();
+  for (const [shown, value] of await readValues(newestFirst, read)) {
+    const record = parseRecord(value);
+    if (record) found.set(shown, { entry: shown.record, value, record });
+  }
+  return entries.map((entry) => entry && found.get(entry));
+}
+
+export function describeTransfer({ entry, record, place }: FoundTransfer): LineTransfer {
+  const transferKey = toText(entry.key);
   const hold = record.hold?.action;
   // A payee's statement does not name the other payees.
   const isPayerOfCapture = hold === "capture" && place === 1n;

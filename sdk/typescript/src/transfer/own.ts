@@ -17,12 +17,13 @@ import {
   type DeclineReason,
   RECORD_TYPE,
   type StoredRecord,
+  TALLY_SUFFIX,
   isEarlyVoid,
   parseRecord,
 } from "./parse.js";
 import { isExactRecord, wrapData } from "./record.js";
-import type { TransferRequest } from "./request.js";
-import type { Decided } from "./result.js";
+import { type TransferRequest, sumOf } from "./request.js";
+import { type Decided, describeSwept } from "./result.js";
 import type { ClaimedResult } from "./wire.js";
 
 /** Returns the idempotency key to which the adds of a request commit. */
@@ -43,10 +44,10 @@ export async function proveOwnResult(
   const isOwn = record?.salt === request.salt && !record.restored && record.outcome === outcome;
   check(isOwn && isExactRecord(request, record, value), "the record does not match the request");
   const { reason } = record;
-  const balanceCount = reason ? 0 : record.adds.length;
+  const ops = toOperations(request, record, value);
+  const balanceCount = ops.filter(({ addition }) => addition).length;
   check((claim.balances?.length ?? 0) === balanceCount, "the balances do not match the record");
 
-  const ops = toOperations(request, record, value);
   const write: RequestedWrite = { ops, key: toSaltKey(request), prove: true };
   if (reason && !isEarlyVoid(record)) {
     const account = toByteString(reason.key);
@@ -60,10 +61,14 @@ export async function proveOwnResult(
 
   const recorded = { seq, proven: "current", ...(signed && { signed }) } as const;
   if (reason) return { outcome: "declined", ...recorded, reason };
-  return { outcome: "applied", ...recorded, receipt: toBatchReceipt(claim, ops.length) };
+  const receipt = toBatchReceipt(claim, ops.length);
+  return { outcome: "applied", ...recorded, ...describeSwept(record), receipt };
 }
 
-/** Returns the record if its key is absent, the data's entry if there is one, and any applied adds. */
+/**
+ * Returns the record if its key is absent, the data's entry if there is one, and any applied adds with
+ * their tally.
+ */
 function toOperations(request: TransferRequest, record: StoredRecord, value: string): Operation[] {
   const { erasable } = request;
   const key = isEarlyVoid(record) ? request.key : request.recordKey;
@@ -77,6 +82,10 @@ function toOperations(request: TransferRequest, record: StoredRecord, value: str
   for (const { key, amount, min, max, ifExists } of record.adds) {
     const add = newOperation("add", toByteString(key), "", { ifExists });
     ops.push({ ...add, addition: { amount, min, max } });
+  }
+  if (request.hold?.step !== undefined) {
+    const tally = newOperation("add", (request.key + TALLY_SUFFIX) as ByteString, "", {});
+    ops.push({ ...tally, addition: { amount: request.increase ?? -sumOf(request.adds) } });
   }
   return ops;
 }

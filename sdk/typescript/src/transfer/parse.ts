@@ -1,13 +1,17 @@
 // The only parser of a transfer's record: docs/reference/format/transfer.md#the-record.
 
 import { type Addition, balanceOf } from "../balance.js";
-import { type Data, toExactText, toText } from "../base/bytes.js";
+import { type ByteString, type Data, toByteString, toExactText, toText } from "../base/bytes.js";
 import { hasRoundedInteger, parseExactly, serializable } from "../base/serialize.js";
 import type { Entry } from "../entry.js";
 import { checkArgument } from "../errors.js";
 
 export const RECORD_TYPE = "application/json;kind=transfer";
+export const DATA_SUFFIX = "/data";
 export const HELD_SUFFIX = "+held";
+export const CLOSE_SUFFIX = "+close";
+export const TALLY_SUFFIX = "+steps";
+const MAX_STEP_BYTES = 256;
 export const MAX_TIMEOUT_MS = 100 * 365 * 24 * 60 * 60 * 1000;
 const DECLINE_CODES = [
   "account_closed",
@@ -18,7 +22,7 @@ const DECLINE_CODES = [
   "voided",
 ] as const;
 const BOUND_SOURCES = ["request", "terms", "rules"] as const;
-const HOLD_ACTIONS = ["reserve", "capture", "void"] as const;
+const HOLD_ACTIONS = ["reserve", "increase", "capture", "void"] as const;
 const SALT = /^[0-9a-f]{32}$/i;
 
 /** A validated add. */
@@ -46,6 +50,8 @@ export interface HoldStep {
   action: (typeof HOLD_ACTIONS)[number];
   /** Only a reservation has it. It is a whole number of seconds. */
   timeoutMs?: number;
+  /** The id of an increase or of a partial capture. */
+  step?: string;
 }
 
 /** A valid record. An applied one has paid someone only if it has no `hold`, or if that is a capture. */
@@ -53,6 +59,10 @@ export interface TransferRecord {
   outcome: "applied" | "declined";
   /** Undefined for an ordinary transfer. */
   hold?: HoldStep;
+  /** For a step of a hold, the key of its reservation. */
+  holdKey?: string;
+  /** Set for a sweep, whose amount is that of its second add. */
+  sweep?: { upTo?: bigint };
   /** They are in the order of their entries. */
   adds: RequestedAdd[];
   /** Undefined if the transfer was applied. */
@@ -68,7 +78,7 @@ export interface TransferRecord {
 }
 
 /** A record with the salt of the call that has written it. Its data may have rounded numbers. */
-export interface StoredRecord extends TransferRecord {
+export interface StoredRecord extends Omit<TransferRecord, "holdKey"> {
   salt: string;
 }
 
@@ -84,14 +94,28 @@ export function parseTransferRecord(entry: Entry): TransferRecord | undefined {
   checkArgument(entry.value !== undefined, `entry ${entry.seq} was read without its value`);
   const stored = parseRecord(entry.value);
   if (!stored) return undefined;
-  const { outcome, hold, adds, reason, hasSubject, restored } = stored;
-  const record = serializable({ outcome, hold, adds, reason, hasSubject, restored });
+  const { outcome, hold, sweep, adds, reason, hasSubject, restored } = stored;
+  const keyOfHold = toHoldKey(toByteString(entry.keyBytes), hold);
+  const holdKey = keyOfHold && toText(keyOfHold);
+  const record = serializable({
+    outcome,
+    hold,
+    holdKey,
+    sweep,
+    adds,
+    reason,
+    hasSubject,
+    restored,
+  });
   // The data is added last, because it can be too deep for `serializable`.
-  return Object.assign(record, { data: toExactData(stored, toText(entry.value)) });
+  return Object.assign(record, { data: toExactData(stored.data, toText(entry.value)) });
 }
 
-/** Returns a record's data without rounded integers, unless its text is too deep for that. */
-function toExactData({ data }: StoredRecord, text: string): unknown {
+/**
+ * Returns `data`, which JSON.parse has found in that field of the object `text`, without rounded
+ * integers, unless the text is too deep for that.
+ */
+export function toExactData(data: unknown, text: string): unknown {
   if (data === undefined || !hasRoundedInteger(text)) return data;
   try {
     return serializable((parseExactly(text, true) as Members).data);
@@ -109,6 +133,36 @@ export function parseEntry({ contentType, subjectId, value }: Entry): StoredReco
 /** Reports whether a record declines a reservation that had not arrived when it was voided. */
 export function isEarlyVoid({ reason }: TransferRecord): boolean {
   return reason?.code === "voided";
+}
+
+/** Reports whether a request or a record is a step of a hold other than its reservation. */
+export function isLaterStep({ hold }: { hold?: HoldStep }): boolean {
+  return hold !== undefined && hold.action !== "reserve";
+}
+
+/** Reports whether a request or a record is a final capture or a void. */
+export function isClosing({ hold }: { hold?: HoldStep }): boolean {
+  return isLaterStep({ hold }) && hold?.step === undefined;
+}
+
+/** Reports whether a text can be the id of an increase or of a partial capture. */
+export function isStepId(id: string): boolean {
+  const size = toByteString(id).length;
+  const isInRange = size > 0 && size <= MAX_STEP_BYTES;
+  return isInRange && id.isWellFormed() && !/[+/]/.test(id) && id !== "data";
+}
+
+/** Returns what follows the hold's key in the key of a step's record. */
+export function toRecordSuffix(hold: HoldStep | undefined): string {
+  if (hold?.step !== undefined) return `+step/${hold.step}`;
+  return isClosing({ hold }) ? CLOSE_SUFFIX : "";
+}
+
+/** Returns the key of the hold to which the record under `key` belongs, if any. */
+export function toHoldKey(key: ByteString, hold: HoldStep | undefined): ByteString | undefined {
+  const suffix = toByteString(toRecordSuffix(hold));
+  if (!hold || !key.endsWith(suffix)) return undefined;
+  return key.slice(0, key.length - suffix.length) as ByteString;
 }
 
 /** Returns the record in a value with RECORD_TYPE and no subject, or undefined for a foreign value. */
@@ -145,18 +199,38 @@ function toRecord(json: unknown): StoredRecord {
   checkRule(fields.outcome === outcome);
 
   const hold = isOmitted(fields.hold) ? undefined : toHold(fields.hold);
-  const record: StoredRecord = { outcome, hold, adds, reason, hasSubject, restored, data, salt };
+  const sweep = isOmitted(fields.sweep) ? undefined : toSweep(fields.sweep);
+  checkRule(!hold || !sweep);
+  const record: StoredRecord = {
+    outcome,
+    hold,
+    sweep,
+    adds,
+    reason,
+    hasSubject,
+    restored,
+    data,
+    salt,
+  };
   if (isEarlyVoid(record)) {
     checkRule(hold?.action === "void" && adds.length === 0);
     return record;
   }
   checkRule(!reason || adds.some((add) => add.key === reason.key));
-  if (hold?.action === "reserve") checkReservation(record);
-  else if (hold) checkClosing(record);
+  if (sweep) checkSweep(record);
+  else if (hold?.action === "reserve" || hold?.action === "increase") checkHeldDebit(record);
+  else if (hold) checkRelease(record);
   return record;
 }
 
-function checkReservation({ adds }: TransferRecord): void {
+function checkSweep({ sweep, adds }: TransferRecord): void {
+  checkRule(adds.length === 2);
+  const [debit, { amount }] = adds;
+  checkRule(amount >= 0n && debit.amount === -amount && amount <= (sweep?.upTo ?? amount));
+}
+
+/** Checks the adds of a reservation or of an increase. */
+function checkHeldDebit({ adds }: TransferRecord): void {
   checkRule(adds.length === 2);
   const [debit, held] = adds;
   checkRule(debit.amount < 0n && held.amount === -debit.amount);
@@ -164,8 +238,9 @@ function checkReservation({ adds }: TransferRecord): void {
   checkRule(held.min === undefined && held.max === undefined && !held.ifExists && !held.force);
 }
 
-function checkClosing({ hold, adds, reason }: TransferRecord): void {
-  // A declined closing would use up the only key under which the money can be released.
+/** Checks the outcome and the adds of a capture or of a void. */
+function checkRelease({ hold, adds, reason }: TransferRecord): void {
+  // A decline would use up the key under which the money can be paid or released.
   checkRule(!reason);
   checkRule(adds.length >= 2 && adds[0].key === adds[1].key + HELD_SUFFIX);
   const hasPayments = adds.length > 2;
@@ -177,13 +252,24 @@ function toHold(json: unknown): HoldStep {
   const action = HOLD_ACTIONS.find((known) => known === fields.action);
   checkRule(action);
   const seconds = toInteger(fields.timeout);
-  if (action !== "reserve") {
-    checkRule(seconds === undefined);
-    return { action };
+  checkRule(action === "reserve" || seconds === undefined);
+  if (!isOmitted(fields.step)) {
+    const step = toString(fields.step);
+    checkRule(isStepId(step) && (action === "increase" || action === "capture"));
+    return { action, step };
   }
+  checkRule(action !== "increase");
+  if (action !== "reserve") return { action };
   const timeoutMs = Number(seconds ?? 0) * 1000;
   checkRule(timeoutMs > 0 && timeoutMs <= MAX_TIMEOUT_MS);
   return { action, timeoutMs };
+}
+
+function toSweep(json: unknown): { upTo?: bigint } {
+  const upTo = toInteger(toMembers(json).up_to);
+  if (upTo === undefined) return {};
+  checkRule(upTo > 0n);
+  return { upTo };
 }
 
 function toAdd(json: unknown): RequestedAdd {

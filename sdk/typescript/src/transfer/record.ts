@@ -5,24 +5,39 @@ import { type Json, isSameJson, parseJson } from "../base/json.js";
 import { compare } from "../base/keyrange.js";
 import { type Entry, checkReadable } from "../entry.js";
 import { parseStoredJson } from "./deep.js";
-import { toClosingAdds, toRecordedAdds } from "./holds.js";
-import { type RequestedAdd, type StoredRecord, isEarlyVoid, parseEntry } from "./parse.js";
-import { type TransferRequest, isClosing, sumOf } from "./request.js";
+import { toRecordedAdds } from "./holds.js";
+import {
+  HELD_SUFFIX,
+  type RequestedAdd,
+  type StoredRecord,
+  isClosing,
+  isEarlyVoid,
+  isLaterStep,
+  parseEntry,
+} from "./parse.js";
+import { type TransferRequest, sumOf } from "./request.js";
+import type { ConflictReason } from "./result.js";
 
 const ADD_FIELDS = ["key", "amount", "min", "max", "ifExists", "force"] as const;
+const HOLD_FIELDS = ["action", "timeoutMs", "step"] as const;
 
-/** The live values under the `key`, the `recordKey` and the data's key of a request. */
+/** The live values that decide a request. */
 export interface StoredValues {
+  /** Under its `key`. */
   first?: Entry;
+  /** Under its `recordKey`. */
+  own?: Entry;
+  /** Under the key of its hold's closing. */
   closing?: Entry;
+  /** Under the key of its data's entry. */
   data?: Entry;
 }
 
 /** The outcome that an earlier call has given a request, and the value that shows it. */
 export type Verdict = { entry: Entry } & (
-  | { outcome: "conflict"; record?: StoredRecord }
+  | { outcome: "conflict"; record?: StoredRecord; reason?: ConflictReason }
   | { outcome: "declined"; record: StoredRecord }
-  /** `adds` are the request's, with those that its hold implies. */
+  /** `adds` are the request's, with those that the node has chosen. */
   | { outcome: "applied_before"; record: StoredRecord; adds: RequestedAdd[] }
 );
 
@@ -32,7 +47,7 @@ export type Verdict = { entry: Entry } & (
  */
 export function findVerdict(
   request: TransferRequest,
-  { first, closing, data }: StoredValues,
+  { first, own, closing, data }: StoredValues,
 ): Verdict | undefined {
   if (!first) return undefined;
   const record = parseEntry(first);
@@ -43,17 +58,27 @@ export function findVerdict(
   // An early void could not know the content of its reservation.
   const isVoidedReservation = action === "reserve" && isEarlyVoid(record);
   if (isVoidOfDeclined || isVoidedReservation) return { outcome: "declined", entry: first, record };
-  if (!isClosing(request))
-    return compareContent(request, toRecordedAdds(request), first, record, data);
+  if (!isLaterStep(request)) return compareContent(request, first, data);
 
   const opensHold = record.hold?.action === "reserve" && !record.reason;
   if (!opensHold) return { outcome: "conflict", entry: first, record };
-  if (!closing) return undefined;
-  const adds = toClosingAdds(record.adds, request.adds);
-  const exceedsHold = adds[1].amount < 0n;
-  const closed = parseEntry(closing);
-  if (!closed || exceedsHold) return { outcome: "conflict", entry: closing, record: closed };
-  return compareContent(request, adds, closing, closed, data);
+  if (own) {
+    const verdict = compareContent(request, own, data);
+    // A step with an id keeps its outcome after the closing.
+    if (verdict.outcome !== "conflict" || !isClosing(request)) return verdict;
+  }
+  return closing && toClosedVerdict(closing);
+}
+
+/** Returns the conflict that the value under the key of a hold's closing gives. */
+function toClosedVerdict(entry: Entry): Verdict {
+  const record = parseEntry(entry);
+  const conflict = { outcome: "conflict", entry, record } as const;
+  if (!record || record.reason || !isClosing(record)) return conflict;
+  if (record.hold?.action === "capture")
+    return { ...conflict, reason: { code: "hold_captured", key: "" } };
+  const isExpiry = (record.data as { expired?: unknown } | undefined)?.expired === true;
+  return { ...conflict, reason: { code: isExpiry ? "hold_expired" : "hold_voided", key: "" } };
 }
 
 /** Reports whether a record with the text `value` has exactly what a request asks for. */
@@ -62,12 +87,48 @@ export function isExactRecord(
   record: StoredRecord,
   value: Data | undefined,
 ): boolean {
-  if (!hasSameHold(request, record) || record.hasSubject !== !!request.erasable) return false;
+  if (!isSameKind(request, record) || record.hasSubject !== !!request.erasable) return false;
   if (!record.hasSubject && !hasData(record, value, request.data)) return false;
-  if (!isClosing(request)) return isExactAdds(record.adds, toRecordedAdds(request));
   if (isEarlyVoid(record)) return true;
-  const [, rest, ...payments] = record.adds;
-  return isExactAdds(payments, request.adds) && sumOf(record.adds) === 0n && rest.amount >= 0n;
+  const expected = toExpectedAdds(request, record.adds);
+  return expected !== undefined && isExactAdds(record.adds, expected);
+}
+
+/**
+ * Returns the adds that the record of a request must have. The values that the node chooses come from
+ * `recorded`, the adds of a record of the same kind. It returns undefined if the request forbids them.
+ */
+function toExpectedAdds(
+  request: TransferRequest,
+  recorded: RequestedAdd[],
+): RequestedAdd[] | undefined {
+  const { hold, sweep, increase, adds, exceed = false, force = false } = request;
+  const [first, second] = recorded;
+  if (sweep) {
+    // The parser has compared the amount with the cap. Without a floor, a debit could overdraw.
+    const { amount } = second;
+    const min = amount > 0n ? first.min : undefined;
+    const hasFloor = min !== undefined && min >= 0n;
+    if (amount > 0n && !hasFloor) return undefined;
+    return [newAdd(sweep.from, -amount, { min, ifExists: true }), newAdd(sweep.to, amount)];
+  }
+  if (!isLaterStep(request)) return toRecordedAdds(request);
+  if (increase !== undefined)
+    return [newAdd(first.key, -increase, { force }), newAdd(first.key + HELD_SUFFIX, increase)];
+
+  const paid = sumOf(adds);
+  const released = hold?.step === undefined ? -first.amount : paid;
+  const rest = released - paid;
+  if (released < 0n || (rest < 0n && !exceed)) return undefined;
+  return [
+    newAdd(first.key, -released, { min: 0n }),
+    newAdd(second.key, rest, { force: force && rest < 0n }),
+    ...adds,
+  ];
+}
+
+function newAdd(key: string, amount: bigint, fields?: Partial<RequestedAdd>): RequestedAdd {
+  return { key, amount, ifExists: false, force: false, ...fields };
 }
 
 /** Returns the value of the data's entry. No field of the data can be taken for one of a record. */
@@ -89,22 +150,29 @@ function sortByKey(adds: RequestedAdd[]): RequestedAdd[] {
 
 function compareContent(
   request: TransferRequest,
-  adds: RequestedAdd[],
   entry: Entry,
-  record: StoredRecord,
   dataEntry: Entry | undefined,
 ): Verdict {
-  const isSame =
-    hasSameHold(request, record) &&
-    isSameMoney(record.adds, adds) &&
-    hasSameData(request, record, entry, dataEntry);
-  if (!isSame) return { outcome: "conflict", entry, record };
+  const record = parseEntry(entry);
+  const adds = record && matchAdds(request, record);
+  if (!adds || !hasSameData(request, record, entry, dataEntry))
+    return { outcome: "conflict", entry, record };
   if (record.reason) return { outcome: "declined", entry, record };
   return { outcome: "applied_before", entry, record, adds };
 }
 
-function hasSameHold({ hold }: TransferRequest, record: StoredRecord): boolean {
-  return hold?.action === record.hold?.action && hold?.timeoutMs === record.hold?.timeoutMs;
+/** Returns the adds that a request would have given a record, if that has moved the same money. */
+function matchAdds(request: TransferRequest, record: StoredRecord): RequestedAdd[] | undefined {
+  if (!isSameKind(request, record) || isEarlyVoid(record)) return undefined;
+  // The permission for an excess is like a bound, and no part of the content.
+  const adds = toExpectedAdds({ ...request, exceed: true }, record.adds);
+  return adds && isSameMoney(record.adds, adds) ? adds : undefined;
+}
+
+/** Reports whether a request and a record have the same `hold` and `sweep`, as a record stores them. */
+function isSameKind({ hold, sweep }: TransferRequest, record: StoredRecord): boolean {
+  const isSameHold = HOLD_FIELDS.every((name) => hold?.[name] === record.hold?.[name]);
+  return isSameHold && !sweep === !record.sweep && sweep?.upTo === record.sweep?.upTo;
 }
 
 function isExactAdds(a: RequestedAdd[], b: RequestedAdd[]): boolean {

@@ -2,17 +2,15 @@
 
 import { type Amount, type BalanceBounds, toAddition } from "../balance.js";
 import type { CallOptions } from "../base/async.js";
-import { type ByteString, type Data, toData } from "../base/bytes.js";
+import { type ByteString, type Data, toByteString, toData } from "../base/bytes.js";
 import { parseJson } from "../base/json.js";
 import { toKey } from "../base/keyrange.js";
 import { InvalidArgumentError, checkArgument } from "../errors.js";
 import { checkSubject, stringify } from "../operation.js";
 import { checkArray, checkOptions } from "../options.js";
 import { randomKey } from "../writes.js";
-import type { HoldStep, RequestedAdd } from "./parse.js";
+import { DATA_SUFFIX, type HoldStep, type RequestedAdd, toRecordSuffix } from "./parse.js";
 
-export const DATA_SUFFIX = "/data";
-export const CLOSE_SUFFIX = "+close";
 const TOO_DEEP = "a transfer's data is nested too deeply";
 /** Matches a JSON escape of a backslash, of a surrogate pair or, in its group, of half a pair. */
 const ESCAPE = /\\\\|\\ud[89ab]..\\ud[c-f]..|(\\ud[89a-f]..)/gi;
@@ -44,7 +42,7 @@ export interface Transfer {
 
 export type TransferOptions = Pick<Transfer, "data" | "subject"> & CallOptions;
 
-/** A validated transfer, or step of a hold. */
+/** A validated transfer, sweep or step of a hold. */
 export interface TransferRequest {
   /** For a step of a hold, the key of its reservation. */
   key: ByteString;
@@ -53,6 +51,13 @@ export interface TransferRequest {
   /** A reservation's debit, a capture's payments, or all adds of a transfer. */
   adds: RequestedAdd[];
   hold?: HoldStep;
+  /** The amount of an increase. */
+  increase?: bigint;
+  /** Whether the rest of a final capture may be negative. */
+  exceed?: boolean;
+  /** Whether the debit of an increase, or a negative rest, is forced. */
+  force?: boolean;
+  sweep?: { from: string; to: string; upTo?: bigint };
   /** The data as JSON. */
   data: string;
   /** The subject, and the key of the entry that has the data. */
@@ -74,16 +79,11 @@ export function sumOf(adds: RequestedAdd[]): bigint {
   return adds.reduce((total, add) => total + add.amount, 0n);
 }
 
-/** Reports whether a request or a record is a capture or a void. */
-export function isClosing({ hold }: { hold?: HoldStep }): boolean {
-  return hold !== undefined && hold.action !== "reserve";
-}
-
 /** Validates everything but the number and the sum of the adds, which depend on the hold. */
 export function parseFields(transfer: Transfer, hold?: HoldStep): TransferRequest {
   const key = toKey(transfer.key);
   checkArgument(!key.endsWith(DATA_SUFFIX), `a transfer's key must not end in ${DATA_SUFFIX}`);
-  const recordKey = isClosing({ hold }) ? ((key + CLOSE_SUFFIX) as ByteString) : key;
+  const recordKey = (key + toByteString(toRecordSuffix(hold))) as ByteString;
   checkArray("adds", transfer.adds);
   const adds = Array.from(transfer.adds, parseAdd);
   const isAccount = adds.some((add) => [key, recordKey].includes(toKey(add.key)));
@@ -123,11 +123,20 @@ function isStackOverflow(error: unknown): boolean {
 
 export function parseAdd(add: TransferAdd): RequestedAdd {
   checkOptions(add, ["key", "amount", "min", "max", "ifExists", "force"]);
-  const key = toData(toKey(add.key));
-  checkArgument(typeof key === "string", "the key of a transfer's add must be valid UTF-8");
+  const key = parseAccount(add.key);
   const addition = toAddition(add.amount, add);
-  const { force = false } = add;
-  checkArgument(typeof force === "boolean", "force must be true or false");
+  const force = parseFlag("force", add.force);
   checkArgument(!force || addition.amount < 0n, "only a debit can be forced");
   return { key, ...addition, ifExists: !!add.ifExists, force };
+}
+
+export function parseAccount(account: Data): string {
+  const key = toData(toKey(account));
+  checkArgument(typeof key === "string", "the key of a transfer's add must be valid UTF-8");
+  return key;
+}
+
+export function parseFlag(name: string, flag: unknown = false): boolean {
+  checkArgument(typeof flag === "boolean", `${name} must be true or false`);
+  return flag;
 }

@@ -162,9 +162,11 @@ interface Item {
 }
 
 /** Returns the node's result, unless it is a conflict, for a client that does not verify. */
-function takeResult(request: TransferRequest, { outcome, claim, reason }: ClaimedResult): Decided {
+function takeResult(request: TransferRequest, claimed: ClaimedResult): Decided {
+  const { outcome, claim, reason, swept } = claimed;
   const { seq } = claim;
   if (reason) return { outcome: "declined", seq, reason };
-  if (outcome !== "applied") return { outcome: "applied_before", seq };
-  return { outcome, seq, receipt: toBatchReceipt(claim, countEntries(request)) };
+  const moved = { seq, ...(swept !== undefined && { swept }) };
+  if (outcome !== "applied") return { outcome: "applied_before", ...moved };
+  return { outcome, ...moved, receipt: toBatchReceipt(claim, countEntries(request)) };
 }

@@ -11,10 +11,10 @@ import type { Finding } from "./amounts.js";
 import type { Failures } from "./failures.js";
 import { type Settled, unwrap } from "./ledger.js";
 import { type AppliedRecord, checkAmounts } from "./moved.js";
-import { type DeclineReason, firstAddSeq } from "./parse.js";
+import { CLOSE_SUFFIX, type DeclineReason, firstAddSeq, isLaterStep } from "./parse.js";
 import { type Verdict, findVerdict, isExactRecord, withStatedBounds } from "./record.js";
 import type { TransferRequest } from "./request.js";
-import type { Decided } from "./result.js";
+import { type ConflictReason, type Decided, describeSwept } from "./result.js";
 import type { ClaimedResult } from "./wire.js";
 
 /** The live versions of some keys, from one state. */
@@ -66,18 +66,21 @@ export function readConflicts(
     const keys = part.map(({ key }) => [key]);
     const versions = await readVersions(reader, keys, context);
     return versions.map(([listed], i): Decided => {
-      const { seq } = part[i].claim;
+      const { claim, conflictReason: reason } = part[i];
+      const { seq } = claim;
       // A foreign value may have changed since the decision.
       return listed?.record.seq === seq
-        ? toConflict(new Entry(listed))
-        : { outcome: "conflict", seq };
+        ? toConflict(new Entry(listed), reason)
+        : { outcome: "conflict", seq, ...(reason && { reason }) };
     });
   });
 }
 
-/** Returns the keys whose values decide a request. The first two are equal unless it closes a hold. */
-function keysOf({ key, recordKey, erasable }: TransferRequest): ByteString[] {
-  return erasable ? [key, recordKey, erasable.key] : [key, recordKey];
+/** Returns the keys of a request's `StoredValues`, in their order. They need not differ. */
+function keysOf(request: TransferRequest): ByteString[] {
+  const { key, recordKey, erasable } = request;
+  const closingKey = isLaterStep(request) ? ((key + CLOSE_SUFFIX) as ByteString) : key;
+  return [key, recordKey, closingKey, ...(erasable ? [erasable.key] : [])];
 }
 
 /** Reads groups of keys from one state. */
@@ -93,13 +96,13 @@ async function readVersions(
 }
 
 function evaluate(request: TransferRequest, versions: Versions): Evaluated {
-  const [first, closing, data] = versions.map((listed) => listed && new Entry(listed));
-  const verdict = findVerdict(request, { first, closing, data });
+  const [first, own, closing, data] = versions.map((listed) => listed && new Entry(listed));
+  const verdict = findVerdict(request, { first, own, closing, data });
   check(verdict, "the server claims that the transfer is decided, but it has no record");
   checkNotHidden(request, verdict);
 
   const { outcome, entry, record } = verdict;
-  if (outcome === "conflict") return { result: toConflict(entry) };
+  if (outcome === "conflict") return { result: toConflict(entry, verdict.reason) };
   const recorded = describeStored(entry);
   if (outcome === "declined")
     return { result: { outcome, ...recorded, reason: record.reason as DeclineReason } };
@@ -108,7 +111,7 @@ function evaluate(request: TransferRequest, versions: Versions): Evaluated {
   const adds = stated.map((add) => ({ ...add, key: toByteString(add.key) }));
   const { seq, time, principal } = (versions[entry === first ? 0 : 1] as Listed).record;
   const applied = { time, principal, firstSeq: firstAddSeq(record, seq), adds };
-  return { result: { outcome, ...recorded }, applied };
+  return { result: { outcome, ...recorded, ...describeSwept(record) }, applied };
 }
 
 /**
@@ -131,9 +134,9 @@ function describeStored({
   return { seq, ...(proven && { proven }), ...(signed && { signed }) };
 }
 
-function toConflict(stored: Entry): Decided {
+function toConflict(stored: Entry, reason: ConflictReason | undefined): Decided {
   const existing = stored.value !== undefined && { existing: stored };
-  return { outcome: "conflict", ...describeStored(stored), ...existing };
+  return { outcome: "conflict", ...describeStored(stored), ...existing, ...(reason && { reason }) };
 }
 
 function applyFinding(result: Decided, finding: Settled<Finding>): Settled<Decided> {

@@ -6,8 +6,15 @@ import type { Fields } from "../base/fields.js";
 import { ProtocolError, type ServerError } from "../errors.js";
 import { errorOfProblem } from "../http/problem.js";
 import { type Claim, parseProofs } from "../writes.js";
-import { type DeclineReason, type RequestedAdd, toReason } from "./parse.js";
-import { CLOSE_SUFFIX, type TransferRequest, isClosing } from "./request.js";
+import {
+  CLOSE_SUFFIX,
+  type DeclineReason,
+  type RequestedAdd,
+  isLaterStep,
+  toReason,
+} from "./parse.js";
+import type { TransferRequest } from "./request.js";
+import { CONFLICT_CODES, type ConflictReason } from "./result.js";
 
 const MAX_TRANSFERS = 256;
 /** The most entries that a response proves. */
@@ -35,6 +42,8 @@ export interface ClaimedResult {
   key: ByteString;
   claim: Claim;
   reason?: DeclineReason;
+  conflictReason?: ConflictReason;
+  swept?: bigint;
   /** The exact value of the record, if the client has asked for proofs and this call has written it. */
   record?: string;
 }
@@ -45,12 +54,13 @@ export interface ListResponse {
 }
 
 export function encodeRequest(request: TransferRequest): Uint8Array {
-  const { adds, hold, data, erasable, salt } = request;
+  const { adds, sweep, data, erasable, salt } = request;
   const key = toData(request.key);
   const fields = JSON.stringify({
     ...(typeof key === "string" ? { key } : { key_b64: btoa(request.key) }),
     adds: adds.length > 0 ? adds.map(encodeAdd) : undefined,
-    hold: hold && { action: hold.action, timeout: hold.timeoutMs && hold.timeoutMs / 1000 },
+    hold: encodeHold(request),
+    sweep: sweep && { from: sweep.from, to: sweep.to, up_to: sweep.upTo?.toString() },
     subject: erasable?.subject,
     salt,
   });
@@ -84,8 +94,10 @@ export function toLists<T extends Encoded>(transfers: readonly T[]): T[][] {
 
 /** Returns the number of entries that a request appends if it is applied. */
 export function countEntries(request: TransferRequest): number {
-  const addsOfHold = isClosing(request) ? 2 : request.hold ? 1 : 0;
-  return (request.erasable ? 2 : 1) + addsOfHold + request.adds.length;
+  const { hold, sweep, erasable, adds } = request;
+  const addsOfNode = sweep || isLaterStep(request) ? 2 : hold ? 1 : 0;
+  const tallies = hold?.step === undefined ? 0 : 1;
+  return (erasable ? 2 : 1) + addsOfNode + adds.length + tallies;
 }
 
 /** Returns the form in which `undecided` names a key. A run of invalid UTF-8 is one U+FFFD. */
@@ -111,6 +123,18 @@ export function parseListResponse(fields: Fields, transfers: readonly Encoded[])
   return { results, undecided: fields.has("undecided") ? fields.strings("undecided") : [] };
 }
 
+function encodeHold({ hold, increase, exceed, force }: TransferRequest) {
+  if (!hold) return undefined;
+  return {
+    action: hold.action,
+    timeout: hold.timeoutMs && hold.timeoutMs / 1000,
+    step: hold.step,
+    amount: increase?.toString(),
+    exceed: (exceed && !force) || undefined,
+    force: force || undefined,
+  };
+}
+
 function encodeAdd({ key, amount, min, max, ifExists, force }: RequestedAdd) {
   return {
     key,
@@ -129,15 +153,25 @@ function parseResult(
 ): ClaimedResult {
   const outcome = OUTCOMES.find((known) => known === fields.string("outcome"));
   if (!outcome) throw new ProtocolError("the response has an unknown outcome of a transfer");
-  const key = fields.key("key").endsWith(CLOSE_SUFFIX) ? request.recordKey : request.key;
+  const named = fields.key("key");
+  const isOfHold = named === request.recordKey || named === request.key + CLOSE_SUFFIX;
+  const hasSwept = request.sweep && (outcome === "applied" || outcome === "applied_before");
   const balances = outcome === "applied" ? fields.strings("balances").map(parseBalance) : undefined;
   return {
     outcome,
-    key,
+    key: isOfHold ? named : request.key,
     claim: { seq: fields.uint("seq"), time: fields.time("time"), balances, ...proofs },
     reason: outcome === "declined" ? parseReason(fields.object("reason")) : undefined,
+    conflictReason: outcome === "conflict" ? parseConflictReason(fields) : undefined,
+    swept: hasSwept ? parseBalance(fields.string("swept")) : undefined,
     record: fields.has("record") ? fields.string("record") : undefined,
   };
+}
+
+function parseConflictReason(result: Fields): ConflictReason | undefined {
+  const name = result.has("reason") && result.object("reason").string("code");
+  const code = CONFLICT_CODES.find((known) => known === name);
+  return code && { code, key: "" };
 }
 
 function parseReason({ members }: Fields): DeclineReason {
