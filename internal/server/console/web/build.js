@@ -30,7 +30,8 @@ const splitTemplate = {
 // bundle within its budget, this omits such methods, and the modules behind the largest options,
 // whose classes become empty.
 const UNUSED_METHODS =
-  "statement plaintextVersions putStream add batch transact writer addIndex rebuildIndex " +
+  "statement postedStatement openHolds #statementSource increase sweep " +
+  "plaintextVersions putStream add batch transact writer addIndex rebuildIndex " +
   "dropIndex erase hold release describeSubject audited createTenant tenant tenants closeTenant " +
   "issueAccessKey revokeAccessKey subjectRecords acceptLoss erasureReceipt putJson watchBatches " +
   "getStream #writeBatch #subjects transfer transferMany #transfers holdTenant " +

@@ -150,13 +150,13 @@ test("a balance that is set directly has a warning, and a mark in its history", 
   expect(versions.map((text) => text.includes("Set directly"))).toEqual([false, true, true, false]);
 });
 
-test("an account shows its unit and held amount, and only transfers change it", async () => {
+test("an account shows its amounts with their unit, and only transfers change it", async () => {
   const bank = await new Ledger().start();
   onTestFinished(() => bank.remove());
   const accessKey = await addKey(bank, { name: "root", role: "admin" });
   const accounts = [
     { prefix: "w/", suffix: "/usd", unit: "USD" },
-    { prefix: "w/", suffix: "/eur", unit: "EUR" },
+    { prefix: "w/", suffix: "/eur", unit: "EUR", scale: 2 },
   ];
   await call(bank, "PUT /v1/accounts", { records: "t/", accounts }, accessKey);
   const payer = new Client(bank.url, { accessKey, verify: bank.key });
@@ -170,9 +170,24 @@ test("an account shows its unit and held amount, and only transfers change it", 
   await signIn(page, accessKey);
   await seeText(page, "Posted");
   const account = page.locator(".card", { hasText: "Posted" });
-  expect(await account.textContent()).toMatch(/UnitEURAvailable70Held30Posted100/);
+  expect(await account.textContent()).toMatch(/Available0.70 EURHeld0.30 EURPosted1.00 EURBookt\//);
   expect(await account.locator(".badge").textContent()).toMatch(/current, completeness proven/);
   await checkView(page, "browse-account");
+
+  // This access key may read neither the rules nor the records.
+  const narrow = { name: "ann", role: "reader", prefixes: ["w/ann/"] };
+  const own = await open(`${bank.url}/ui#/browse?key=w/ann/eur`);
+  await signIn(own, await addKey(bank, narrow, accessKey));
+  const facts = own.locator(".card", { hasText: "Posted" }).locator(".facts");
+  expect(await facts.textContent()).toBe("Available0.70 EURHeld0.30 EURPosted1.00 EUR");
+  const changes = () => own.locator(".timeline .change").allTextContents();
+  await expect
+    .poll(changes)
+    .toEqual(["Amount -0.30 EUR · Balance 0.70 EUR", "Amount +1.00 EUR · Balance 1.00 EUR"]);
+  await go(own, "browse?key=w/ann/eur%2Bheld");
+  await expect.poll(changes).toEqual(["Amount +0.30 EUR · Balance 0.30 EUR"]);
+  await go(own, "browse?key=w/ann/usd");
+  await expect.poll(() => facts.textContent()).toBe("Available0 USDHeld0 USDPosted0 USD");
 
   await button(page, "Edit").click();
   await seeText(page, "Only a transfer can change this key");

@@ -189,7 +189,9 @@ test("Admin lists the books, also for a maintainer", async () => {
   const { ledger, page, send, row } = await start();
   await seeText(page, "No books");
   const accounts = [
-    { prefix: "wallets/", suffix: "/eur", unit: "EUR" },
+    { prefix: "wallets/", suffix: "/eur", unit: "EUR", scale: 2 },
+    { prefix: "wallets/", suffix: "/jpy", unit: "JPY" },
+    { prefix: "wallets/vip/", suffix: "/eur", min: "-5" },
     { prefix: "wallets/", min: "0", max: "9007199254740993" },
     { prefix: "wallets/bank/", min: "none" },
   ];
@@ -205,8 +207,9 @@ test("Admin lists the books, also for a maintainer", async () => {
 
   await page.reload();
   const book = await row("Books", "transfers/").innerText();
-  for (const text of ["/eur", "EUR", "minimum 0", "maximum 9007199254740993", "no minimum", "root"])
-    expect(book).toContain(text);
+  const rules = ["/eur", "EUR, 2 decimal places", "minimum -0.05 EUR", "minimum 0.00 EUR or 0 JPY"];
+  const maximum = "maximum 90071992547409.93 EUR or 9007199254740993 JPY";
+  for (const text of [...rules, maximum, "no minimum", "root"]) expect(book).toContain(text);
   await row("Books", "old/ Dropped").waitFor();
   await seeText(page, "scribe accounts set");
   await checkView(page, "admin-books");

@@ -1,5 +1,8 @@
+import type { Unit } from "scribe-ledger";
 import { useLoad } from "../load.js";
 import { useSession } from "../session.js";
+import { formatAmount } from "../ui/amount.js";
+import { plural } from "../ui/format.js";
 import {
   Badge,
   Card,
@@ -17,6 +20,8 @@ interface AccountLine {
   prefix: string;
   suffix?: string;
   unit?: string;
+  /** The decimal places of that unit, in the whole book. */
+  scale?: number;
   /** A decimal integer, or "none". */
   min?: string;
   max?: string;
@@ -97,8 +102,15 @@ function Accounts({ lines }: { lines: AccountLine[] }) {
   if (lines.length === 0) return <span class="muted">No rules apply</span>;
   return (
     <div class="account-lines">
-      {lines.map(({ prefix, suffix = "", unit, min, max }) => {
-        const rules = [unit, describeBound("minimum", min), describeBound("maximum", max)];
+      {lines.map((line) => {
+        const { prefix, suffix = "", unit, scale, min, max } = line;
+        const units = listUnits(lines, line);
+        const rules = [
+          unit,
+          scale !== undefined && plural(scale, "decimal place"),
+          describeBound("minimum", min, units),
+          describeBound("maximum", max, units),
+        ];
         return (
           <Prefixes of={[`${prefix}…${suffix}`]}>
             <UserText text={rules.filter(Boolean).join(", ")} />
@@ -109,6 +121,26 @@ function Accounts({ lines }: { lines: AccountLine[] }) {
   );
 }
 
-function describeBound(name: string, bound?: string): string | undefined {
-  return bound === "none" ? `no ${name}` : bound && `${name} ${bound}`;
+/** Returns the units that the accounts of a line can have. A line without one takes those of others. */
+function listUnits(lines: AccountLine[], line: AccountLine): Unit[] {
+  const sources = line.unit
+    ? [line]
+    : lines.filter((other) => other.unit && canShareKey(line, other));
+  return [...new Set(sources.map(({ unit }) => unit))].map((name) => ({
+    name,
+    scale: lines.find(({ unit, scale }) => unit === name && scale !== undefined)?.scale,
+  }));
+}
+
+function canShareKey(a: AccountLine, b: AccountLine): boolean {
+  const [first, second] = [a.suffix ?? "", b.suffix ?? ""];
+  const sharesPrefix = a.prefix.startsWith(b.prefix) || b.prefix.startsWith(a.prefix);
+  return sharesPrefix && (first.endsWith(second) || second.endsWith(first));
+}
+
+function describeBound(name: string, bound: string | undefined, units: Unit[]): string | undefined {
+  if (bound === undefined) return undefined;
+  if (bound === "none") return `no ${name}`;
+  const amounts = units.map((unit) => formatAmount(BigInt(bound), unit));
+  return `${name} ${amounts.join(" or ") || bound}`;
 }

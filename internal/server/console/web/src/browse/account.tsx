@@ -1,26 +1,25 @@
 import { type Session, useSession } from "../session.js";
+import { formatAmount } from "../ui/amount.js";
 import { Card, Facts, UserText } from "../ui/index.js";
 import { type Ledger, useRead, useSignedAnswers } from "../verify/ledger.js";
 import { Failure, Verdict } from "../verify/verdict.js";
 import { balanceAfter } from "./amounts.js";
-import { type Book, HELD_SUFFIX, accountOf, hasAccount, listBooks, unitOf } from "./books.js";
-import { decodeText } from "./formats.js";
+import { HELD_SUFFIX, accountOf, findBook, listBooks, readUnit } from "./books.js";
 import { type Key, encodeText } from "./keys.js";
 import { listVersions } from "./listing.js";
 import { type KeyQuery, momentOf } from "./query.js";
 import { mapConcurrently, toRow } from "./rows.js";
 import { MAX_AUTOMATIC_BYTES, loadValue } from "./value.js";
 
-/** Only the ledger writes under this name. Another writer's entry of that key is no rules. */
-const RULES_PRINCIPAL = ":accounts";
-
 const COVERAGE = {
-  current: "The rules with the unit, and both amounts, are from one state of the signed ledger.",
-  inclusion: "The rules and the amounts are in the ledger. Not proven: that they are the newest.",
+  current:
+    "Both amounts are from one state of the signed ledger. The unit and its decimal places are the node's claim.",
+  inclusion:
+    "The amounts are in the ledger. Not proven: that they are the newest, the unit and its decimal places.",
   none: "This is only the node's claim.",
 };
 
-/** Shows the unit and the amounts of a key that is an account of a book, and otherwise nothing. */
+/** Shows the amounts of a key that is an account of a book, and otherwise nothing. */
 export function AccountCard({ query, inputs }: { query: KeyQuery; inputs: unknown[] }) {
   const session = useSession();
   const { value, error, reload } = useRead(
@@ -28,11 +27,12 @@ export function AccountCard({ query, inputs }: { query: KeyQuery; inputs: unknow
     inputs,
   );
   const isSigned = useSignedAnswers();
-  if (error)
-    return <Failure title="The account rules could not be read" error={error} retry={reload} />;
+  if (error) return <Failure title="The account could not be read" error={error} retry={reload} />;
   if (!value) return null;
   const { book, unit, available, held, proven } = value;
   const posted = available === undefined || held === undefined ? undefined : available + held;
+  const show = (amount?: bigint) =>
+    amount === undefined ? undefined : <UserText text={formatAmount(amount, unit)} />;
   return (
     <Card title="Account">
       <p class="coverage">
@@ -41,23 +41,23 @@ export function AccountCard({ query, inputs }: { query: KeyQuery; inputs: unknow
       </p>
       <Facts
         facts={{
-          Unit: unit && <UserText text={unit} />,
-          Available: available?.toString(),
-          Held: held?.toString(),
-          Posted: posted?.toString(),
-          Book: <UserText text={book.records} />,
+          Available: show(available),
+          Held: show(held),
+          Posted: show(posted),
+          Book: book && <UserText text={book.records} />,
         }}
       />
     </Card>
   );
 }
 
-/** Reads an account. The node's list only names the book, whose rules then come from the ledger. */
+/** Reads an account. An access key that may not read the rules gets its unit, but not its book. */
 async function readAccount(ledger: Ledger, session: Session, query: KeyQuery, signal: AbortSignal) {
   if (!ledger.mayReadValues) return undefined;
   const account = accountOf(query.key);
-  const listed = (await listBooks(session, signal)).find((book) => hasAccount(book, account));
-  if (!listed) return undefined;
+  const unit = await readUnit(ledger, query.key, signal);
+  if (!unit.name) return undefined;
+  const book = findBook(await listBooks(session, signal), account);
 
   // A hold moves an amount between two keys, so all reads must have one state.
   const moment = momentOf(query);
@@ -69,21 +69,14 @@ async function readAccount(ledger: Ledger, session: Session, query: KeyQuery, si
     if (!row || row.subjectId || row.size > MAX_AUTOMATIC_BYTES) return { row, proven };
     return { row: toRow(row, await loadValue(ledger, row, signal)), proven };
   };
-  const keys = [
-    encodeText(`${listed.records}+rules`),
-    account,
-    Uint8Array.of(...account, ...encodeText(HELD_SUFFIX)),
-  ];
+  const keys = [account, Uint8Array.of(...account, ...encodeText(HELD_SUFFIX))];
   const results = await mapConcurrently(keys, read);
 
-  const [rules, available, held] = results.map(({ row }) => row);
-  if (rules?.op !== "put" || rules.principal !== RULES_PRINCIPAL || !rules.value) return undefined;
-  const book = JSON.parse(decodeText(rules.value) ?? "") as Book;
-  if (!hasAccount(book, account)) return undefined;
+  const [available, held] = results.map(({ row }) => row);
   const weakest = results.find(({ proven }) => proven !== "current") ?? results[0];
   return {
     book,
-    unit: unitOf(book, account),
+    unit,
     available: balanceAfter(available),
     held: balanceAfter(held),
     proven: weakest.proven,

@@ -1,5 +1,7 @@
 // Finds the balances in the history of a key, and the amounts by which they changed.
 
+import type { Unit } from "scribe-ledger";
+import { formatAmount } from "../ui/amount.js";
 import { decodeText } from "./formats.js";
 import type { Row } from "./rows.js";
 
@@ -40,9 +42,15 @@ export function balanceAfter(row: Row | undefined): bigint | undefined {
  * Describes a version of a balance. Only an add has an amount. `isComplete` indicates that
  * `preceding`, if any, is known to precede the version.
  */
-export function describeChange(row: Row, preceding: Row | undefined, isComplete: boolean) {
+export function describeChange(
+  row: Row,
+  preceding: Row | undefined,
+  isComplete: boolean,
+  unit: Unit,
+) {
   const [balance, before] = [balanceAfter(row), balanceAfter(preceding)];
   if (row.op !== "put" || balance === undefined) return undefined;
-  if (!isBalance(row) || !isComplete || before === undefined) return `Balance ${balance}`;
-  return `Amount ${balance < before ? "" : "+"}${balance - before} · Balance ${balance}`;
+  const after = `Balance ${formatAmount(balance, unit)}`;
+  if (!isBalance(row) || !isComplete || before === undefined) return after;
+  return `Amount ${balance < before ? "" : "+"}${formatAmount(balance - before, unit)} · ${after}`;
 }

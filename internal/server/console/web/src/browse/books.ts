@@ -1,13 +1,15 @@
 // Finds the book that governs a key. See docs/reference/format/accounts.md.
 
+import { InvalidArgumentError, type Unit } from "scribe-ledger";
 import type { Session } from "../session.js";
+import type { Ledger } from "../verify/ledger.js";
 import type { Key } from "./keys.js";
 
 export const HELD_SUFFIX = "+held";
 
 export interface Book {
   records: string;
-  accounts: { prefix: string; suffix?: string; unit?: string }[];
+  accounts: { prefix: string }[];
 }
 
 /** Returns the books that the access key may see. The list is only the node's claim. */
@@ -21,19 +23,20 @@ export function findBook(books: Book[], key: Key): Book | undefined {
   return books.find((book) => name.startsWith(book.records) || hasAccount(book, key));
 }
 
-export function hasAccount({ accounts }: Book, key: Key): boolean {
+function hasAccount({ accounts }: Book, key: Key): boolean {
   const name = nameOf(key);
   return accounts.some(({ prefix }) => name.startsWith(prefix));
 }
 
-/** Returns the unit of an account. All lines that match one key agree on it. */
-export function unitOf({ accounts }: Book, account: Key): string | undefined {
-  const name = nameOf(account);
-  const line = accounts.find(
-    ({ prefix, suffix = "", unit }) =>
-      unit && name.startsWith(prefix) && name.slice(prefix.length).endsWith(suffix),
-  );
-  return line?.unit;
+/** Returns the unit of an account or of its held amount. It is only the node's claim. */
+export async function readUnit({ plain }: Ledger, key: Key, signal: AbortSignal): Promise<Unit> {
+  try {
+    return await plain.unit(key, { signal });
+  } catch (error) {
+    // No URL can name the keys "." and "..".
+    if (error instanceof InvalidArgumentError) return {};
+    throw error;
+  }
 }
 
 /** Returns the account whose held amount a key has, or else the key itself. */

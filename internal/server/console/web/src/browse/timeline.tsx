@@ -1,7 +1,8 @@
-import { Badge, Bytes, Card, Loading, Time } from "../ui/index.js";
+import { Badge, Bytes, Card, Loading, Time, UserText } from "../ui/index.js";
 import { type Ledger, useRead, useSignedAnswers } from "../verify/ledger.js";
 import { Failure } from "../verify/verdict.js";
 import { describeChange, isBalance, isUncommitted } from "./amounts.js";
+import { readUnit } from "./books.js";
 import { SubjectBadge, Writer } from "./cells.js";
 import { parentOf } from "./keys.js";
 import { type Page, listVersions } from "./listing.js";
@@ -35,8 +36,14 @@ export function Timeline(props: { query: KeyQuery; inputs: unknown[]; selected?:
   const { key, from } = query;
   const moment = from === undefined ? momentOf(query) : { asOf: from };
   const { value, error, reload } = useRead(
-    async (ledger, signal) =>
-      withBalances(ledger, await listVersions(ledger, key, moment, PAGE_SIZE + 1, signal), signal),
+    async (ledger, signal) => {
+      const page = await listVersions(ledger, key, moment, PAGE_SIZE + 1, signal);
+      // The history is right without a unit, and the account's card reports the failure.
+      const unit = page.rows.some(isBalance)
+        ? await readUnit(ledger, key, signal).catch(() => ({}))
+        : {};
+      return { ...(await withBalances(ledger, page, signal)), unit };
+    },
     [...props.inputs, from],
   );
   const coverage = useSignedAnswers() && value?.proven === "current" ? "signed" : value?.proven;
@@ -56,7 +63,8 @@ export function Timeline(props: { query: KeyQuery; inputs: unknown[]; selected?:
             const isShown = seq === selected || seq === query.compare;
             const isDirect = hasAdds && row.op === "put" && !isBalance(row);
             const change =
-              hasAdds && describeChange(row, value.rows.at(i + 1), coverage !== "inclusion");
+              hasAdds &&
+              describeChange(row, value.rows.at(i + 1), coverage !== "inclusion", value.unit);
             return (
               <li key={String(seq)} class={`${row.op} ${isShown ? "shown" : ""}`}>
                 <div class="row">
@@ -84,7 +92,11 @@ export function Timeline(props: { query: KeyQuery; inputs: unknown[]; selected?:
                 >
                   <Time value={row.time} />
                 </a>
-                {change && <div class="change">{change}</div>}
+                {change && (
+                  <div class="change">
+                    <UserText text={change} />
+                  </div>
+                )}
                 <div class="muted small">
                   <Writer row={row} />
                   {row.op === "put" && (
