@@ -1,1 +1,0 @@
-function e(e,t){let c=document.createElement("a");c.href=URL.createObjectURL(new Blob(t,{type:"application/octet-stream"})),c.download=e,c.click(),setTimeout(()=>URL.revokeObjectURL(c.href),6e4)}function t(e,t){return(new TextDecoder).decode(e).replace(/[^\p{L}\p{N}._]+/gu,"-").slice(0,80).replace(/^[-.]+|[-.]+$/g,"")||t}export{e as a,t as b};
