@@ -28,9 +28,16 @@ interface VectorAdd {
   max?: string;
 }
 interface VectorCall {
-  action: "reserve" | "capture" | "void" | "expire";
+  action: "reserve" | "increase" | "capture" | "void" | "expire" | "sweep";
   adds?: VectorAdd[];
   timeout?: number;
+  step?: string;
+  amount?: string;
+  exceed?: boolean;
+  force?: boolean;
+  from?: string;
+  to?: string;
+  up_to?: string;
 }
 type Step = [name: string, result: string, balances: number[]];
 interface Vectors {
@@ -42,16 +49,18 @@ interface Vectors {
   orders: Step[][];
 }
 
-const VECTORS = readFileSync(join(REPOSITORY, "sdk/testdata/holds.json"), "utf8");
-const loadAs = (name: string) => JSON.parse(VECTORS.replaceAll("{n}", name)) as Vectors;
-const { rules, orders } = loadAs("");
+const readVectors = (file: string) => readFileSync(join(REPOSITORY, "sdk/testdata", file), "utf8");
+const FILES = ["holds.json", "sweeps.json"];
+const TEXTS = new Map(FILES.map((file) => [file, readVectors(file)]));
+const loadAs = (name: string, file = "holds.json") =>
+  JSON.parse(TEXTS.get(file)?.replaceAll("{n}", name) ?? "") as Vectors;
 const failure = (call: Promise<unknown>) => call.catch((error: unknown) => error);
 
 const ledger = new Ledger().withErasure();
 let client: Client;
 beforeAll(async () => {
   await ledger.start();
-  const body = JSON.stringify(rules);
+  const body = JSON.stringify(loadAs("").rules);
   await fetch(`${ledger.url}/v1/accounts?new_book=node`, { method: "PUT", body });
   const old = {
     records: "old/transfers/",
@@ -97,26 +106,38 @@ async function expire(key: string, waits: boolean): Promise<string> {
       code: string;
     };
     if (code !== "hold_not_due" || !waits)
-      return reason ? `declined:${reason.code}` : (outcome ?? code);
+      return reason ? `${outcome}:${reason.code}` : (outcome ?? code);
     await setTimeout(100);
   }
 }
 
 function send(by: Client, key: string, call: VectorCall): Promise<TransferResult> {
+  const { step, exceed, force, timeout = 0, amount = "", from = "", to = "", up_to: upTo } = call;
   const adds = toAdds(call.adds);
-  if (call.timeout) return by.reserve(key, adds[0], { timeoutMs: call.timeout * 1000 });
-  return call.action === "capture" ? by.capture(key, adds) : by.void(key);
+  switch (call.action) {
+    case "reserve":
+      return by.reserve(key, adds[0], { timeoutMs: timeout * 1000 });
+    case "increase":
+      return by.increase(key, step ?? "", BigInt(amount), { force });
+    case "capture":
+      return by.capture(key, adds, { ...(step && { step }), exceed, force });
+    case "sweep":
+      return by.sweep(key, from, to, upTo ? { upTo: BigInt(upTo) } : {});
+    default:
+      return by.void(key);
+  }
 }
 
 async function runStep(by: Client, key: string, call: VectorCall, want: string): Promise<string> {
   if (call.action === "expire") return expire(key, want === "applied");
   try {
-    const { outcome, reason, proven, amountsUnproven } = await send(by, key, call);
+    const { outcome, reason, swept, proven, amountsUnproven } = await send(by, key, call);
     // The earlier capture of the vectors breaks the maximum that this one states.
     const breaksBound = outcome === "applied_before" && !!call.adds?.some(({ max }) => max);
     const verifies = by === client;
     expect([!!proven, !!amountsUnproven]).toEqual([verifies, verifies && breaksBound]);
-    return reason ? `${outcome}:${reason.code}` : outcome;
+    const detail = reason?.code ?? swept;
+    return detail === undefined ? outcome : `${outcome}:${detail}`;
   } catch (error) {
     if (error instanceof HoldNotFoundError) return "hold_not_found";
     if (error instanceof HoldExceededError) return "hold_exceeded";
@@ -125,8 +146,8 @@ async function runStep(by: Client, key: string, call: VectorCall, want: string):
   }
 }
 
-async function runOrder(by: Client, steps: Step[]): Promise<void> {
-  const { key, opening, calls, balances } = loadAs(randomUUID());
+async function runOrder(by: Client, file: string, steps: Step[]): Promise<void> {
+  const { key, opening, calls, balances } = loadAs(randomUUID(), file);
   await by.transfer(`${key}/opening`, toAdds(opening));
   const seen: Step[] = [];
   for (const [name, want] of steps) {
@@ -137,13 +158,13 @@ async function runOrder(by: Client, steps: Step[]): Promise<void> {
   expect(seen).toEqual(steps);
 }
 
-test("the vectors hold for a client that does not verify", async () => {
+test.each(FILES)("%s holds for a client that does not verify", async (file) => {
   const plain = new Client(ledger.url);
-  for (const steps of orders) await runOrder(plain, steps);
+  for (const steps of loadAs("", file).orders) await runOrder(plain, file, steps);
 });
 
-test("the vectors hold for concurrent calls of a verifying client", async () => {
-  await Promise.all(orders.map((steps) => runOrder(client, steps)));
+test.each(FILES)("%s holds for concurrent calls of a verifying client", async (file) => {
+  await Promise.all(loadAs("", file).orders.map((steps) => runOrder(client, file, steps)));
 });
 
 test.each([

@@ -1,5 +1,6 @@
 // Posted statements, open holds and units, against a real node.
 
+import { randomUUID } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import {
@@ -12,7 +13,7 @@ import {
   VerificationError,
 } from "scribe-ledger";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { Ledger, collect, tampering } from "./harness.js";
+import { Ledger, REPOSITORY, collect, tampering } from "./harness.js";
 
 const ledger = new Ledger().withErasure();
 const keyOf = (name: string) => readFileSync(join(ledger.dir, name), "utf8").trim();
@@ -21,6 +22,15 @@ const keyOf = (name: string) => readFileSync(join(ledger.dir, name), "utf8").tri
 function connect(name: string, fetch?: Fetch): Client {
   if (name === "unverified") return new Client(ledger.url, { accessKey: keyOf("admin"), fetch });
   return new Client(ledger.url, { verify: ledger.key, accessKey: keyOf(name), fetch });
+}
+
+async function send(line: string, body: object): Promise<unknown> {
+  const [method, path] = line.split(" ");
+  const headers = { authorization: `Bearer ${keyOf("admin")}` };
+  const response = await fetch(ledger.url + path, { method, headers, body: JSON.stringify(body) });
+  const result: unknown = await response.json();
+  expect(response.ok, JSON.stringify(result)).toBe(true);
+  return result;
 }
 
 const read = (client: Client, key: string, options?: StatementOptions) =>
@@ -39,7 +49,7 @@ const move = (from: string, to: string, amount: number) => [
 ];
 const sumOf = (lines: PostedLine[]) => lines.reduce((sum, { amount = 0n }) => sum + amount, 0n);
 
-const [ANN, BUSY, SHOP, FEES, BANK] = ["ann/eur", "busy", "shop", "fees", "bank"].map(
+const [ANN, BUSY, SHOP, FEES, BANK] = ["ann/eur", "busy", "shop", "fees", "bank/main"].map(
   (name) => `b/a/${name}`,
 );
 const LARGE = 2n ** 60n + 1n;
@@ -62,15 +72,11 @@ beforeAll(async () => {
   }
   const accounts = [
     { prefix: "b/a/", unit: "EUR", scale: 2, min: "0" },
-    { prefix: BANK, min: "none" },
+    { prefix: "b/a/bank/", min: "none" },
     { prefix: "b/points/", unit: "PT" },
     { prefix: "b/yen/", unit: "JPY", scale: 0 },
   ];
-  await fetch(`${ledger.url}/v1/accounts?new_book=node`, {
-    method: "PUT",
-    headers: { authorization: `Bearer ${keyOf("admin")}` },
-    body: JSON.stringify({ records: "b/t/", accounts }),
-  });
+  await send("PUT /v1/accounts?new_book=node", { records: "b/t/", accounts });
 
   const admin = connect("unverified");
   const reserve = (key: string, amount: number, content = {}) =>
@@ -258,5 +264,59 @@ describe.each(["admin", "tenant"])("%s notices", (name) => {
     const edit = (body: string) => body.replaceAll("a hotel", "a motel");
     const client = connect(name, tampering(/proof\/(state|answer)/, edit));
     await expect(client.openHolds(ANN)).rejects.toThrow(VerificationError);
+  });
+});
+
+interface Vectors {
+  rules: object;
+  scenarios: {
+    name: string;
+    writes: { account?: string; terms?: object }[];
+    views: { account: string; lines: object[]; holds: object[] }[];
+  }[];
+}
+
+describe("vectors", () => {
+  const text = readFileSync(join(REPOSITORY, "sdk/testdata/posted.json"), "utf8");
+  const loadAs = (name: string) => JSON.parse(text.replaceAll("{n}", name)) as Vectors;
+  const { rules, scenarios } = loadAs("");
+  beforeAll(() => send("PUT /v1/accounts", rules).then(() => undefined));
+
+  test.each(scenarios.map(({ name }, i) => [name, i] as const))("%s", async (_, i) => {
+    const { writes, views } = loadAs(randomUUID()).scenarios[i];
+    for (const write of writes) {
+      if (write.terms) await send(`PATCH /v1/terms/${write.account}`, write.terms);
+      else expect(await send("POST /v1/transfers", write)).toMatchObject({ outcome: "applied" });
+    }
+    for (const client of ["admin", "unverified"].map((name) => connect(name))) {
+      for (const view of views) {
+        const lines = await read(client, view.account);
+        expect(
+          lines.map(({ amount, balance, transfer, hold, accounts, data, dataUnavailable }) => ({
+            amount: amount?.toString(),
+            balance: balance?.toString(),
+            transfer,
+            hold,
+            accounts: accounts.length > 0 ? accounts : undefined,
+            data,
+            data_unavailable: dataUnavailable || undefined,
+          })),
+        ).toEqual(view.lines);
+        for (const [n, { seq }] of lines.entries()) {
+          const next = await read(client, view.account, { before: seq, limit: 1 });
+          expect(next).toEqual(lines.slice(n + 1, n + 2));
+        }
+        const holds = await client.openHolds(view.account);
+        expect(
+          holds.map(({ key, amount, time, deadline, data, dataUnavailable }) => ({
+            key,
+            amount: amount.toString(),
+            timeout: (Date.parse(deadline) - Date.parse(time)) / 1000,
+            data,
+            data_unavailable: dataUnavailable || undefined,
+          })),
+        ).toEqual(view.holds);
+      }
+    }
   });
 });

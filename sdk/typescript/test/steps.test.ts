@@ -22,7 +22,7 @@ beforeAll(async () => {
   await ledger.start();
   const accounts = [
     { prefix: "a/", unit: "EUR", min: "0" },
-    { prefix: "a/bank", min: "none" },
+    { prefix: "a/bank/", min: "none" },
   ];
   const body = JSON.stringify({ records: "t/", accounts });
   await fetch(`${ledger.url}/v1/accounts?new_book=node`, { method: "PUT", body });
@@ -36,7 +36,7 @@ beforeEach(async () => {
   const name = randomUUID();
   [key, ann, shop] = [`t/${name}`, `a/${name}/ann`, `a/${name}/shop`];
   await client.transfer(`${key}/opening`, [
-    { key: "a/bank", amount: -100 },
+    { key: "a/bank/main", amount: -100 },
     { key: ann, amount: 100 },
   ]);
   await client.reserve(key, { key: ann, amount: -50 }, { timeoutMs: 60_000 });
@@ -92,7 +92,7 @@ describe.each([true, false])("verified: %s", (verifies) => {
       { hold: "increase", key, step: "large", amount: 41 },
       { hold: "capture", key, step: "part", adds: pay(25) },
       { hold: "capture", key, step: "é", adds: pay(10) },
-      { key: `${key}/sweep`, sweep: { from: shop, to: "a/bank", upTo: 5 } },
+      { key: `${key}/sweep`, sweep: { from: shop, to: "a/bank/main", upTo: 5 } },
       { hold: "capture", key, adds: pay(100), force: true },
       { hold: "capture", key, step: "part", adds: pay(25) },
       { hold: "increase", key, step: "late", amount: 1 },
@@ -161,7 +161,7 @@ const ALTERATIONS = [
   ["sweep", '"up_to":"20"', '"up_to":"19"'],
   ["sweep", ',"up_to":"20"', ""],
   ["sweep", "/shop", "/thief"],
-  ["sweep", /"from":"[^"]*"/, '"from":"a/bank"'],
+  ["sweep", /"from":"[^"]*"/, '"from":"a/bank/main"'],
 ] as const;
 
 // A proxy can hide its alteration by claiming that another call has written the record.
