@@ -180,9 +180,9 @@ describe.each(["admin", "tenant", "unverified"])("%s", (name) => {
     let requests = 0;
     const client = connect(name, (url, init) => (requests++, fetch(url, init)));
     await client.get(BUSY);
-    // 20 lines have 50 entries of this account.
+    // These 21 lines have 52 entries of the busy account.
     for (const [key, limit] of [
-      [BUSY, 20],
+      [BUSY, 21],
       [SHOP, 50],
     ] as const) {
       requests = 0;
@@ -244,6 +244,13 @@ test("a withheld reservation leaves its capture's line intact", async () => {
     [BUSY],
     "unavailable",
   ]);
+});
+
+test("a capture gets the data of a reservation that is too large for a proof", async () => {
+  const [admin, data] = [connect("admin"), "x".repeat(32 << 10)];
+  await admin.reserve("b/t/large", { key: BANK, amount: -1 }, { timeoutMs, data });
+  await admin.capture("b/t/large", [{ key: "b/a/printer", amount: 1 }]);
+  expect(await read(admin, "b/a/printer")).toMatchObject([{ amount: 1n, data }]);
 });
 
 describe.each(["admin", "tenant"])("%s notices", (name) => {

@@ -182,7 +182,9 @@ test.each(ofBooks)("vector: $name", (vector) => {
   ];
   const reservation = { outcome: "applied", hold: { action: "reserve", timeout: "1" } };
   const first = JSON.stringify({ ...reservation, adds: reserved, salt: "0".repeat(32) });
-  const values = closesHold ? { first: toEntry(first), own: stored, closing: stored } : { first: stored };
+  const values = closesHold
+    ? { first: toEntry(first), own: stored, closing: stored }
+    : { first: stored };
 
   const verdict = findVerdict(request, values);
   expect(verdict?.outcome).toBe(vector.want);

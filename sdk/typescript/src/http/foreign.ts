@@ -57,6 +57,7 @@ const FORMS: [string, Form][] = [
   ["/v1/batch", hasField("first_seq", "tree_size")],
   ["/v1/transfers", hasField("outcome", "results")],
   ["/v1/terms/", hasField("seq")],
+  ["/v1/units/", hasField("key", "key_b64")],
   ["/v1/stream", hasField("seq", "first_seq", "tree_size", "detail")],
   ["/v1/idempotency/", hasField("first_seq")],
   ["/v1/index", hasField("entries", "indexes")],

@@ -164,6 +164,8 @@ function compareContent(
 /** Returns the adds that a request would have given a record, if that has moved the same money. */
 function matchAdds(request: TransferRequest, record: StoredRecord): RequestedAdd[] | undefined {
   if (!isSameKind(request, record) || isEarlyVoid(record)) return undefined;
+  // The adds of an empty sweep would also match those of the opposite direction.
+  if (request.sweep && request.sweep.from !== record.adds[0].key) return undefined;
   // The permission for an excess is like a bound, and no part of the content.
   const adds = toExpectedAdds({ ...request, exceed: true }, record.adds);
   return adds && isSameMoney(record.adds, adds) ? adds : undefined;
