@@ -191,7 +191,7 @@ test("Admin lists the books, also for a maintainer", async () => {
   const accounts = [
     { prefix: "wallets/", suffix: "/eur", unit: "EUR", scale: 2 },
     { prefix: "wallets/", suffix: "/jpy", unit: "JPY" },
-    { prefix: "wallets/vip/", suffix: "/eur", min: "-5" },
+    { prefix: "wallets/", suffix: "/credit/eur", min: "-5" },
     { prefix: "wallets/", min: "0", max: "9007199254740993" },
     { prefix: "wallets/bank/", min: "none" },
   ];
