@@ -44,6 +44,7 @@
 //   - Change the terms of one account: [Client.LimitAccount], [Client.FreezeAccount],
 //     [Client.UnfreezeAccount], [Client.CloseAccount], [Client.ReopenAccount].
 //   - Change one balance, or list its changes with their amounts: [Client.Add], [Client.Statement].
+//   - List what was posted to an account, and what is pending: [Client.PostedStatement], [Client.OpenHolds].
 //   - Close the client: [Client.Close], [Client.CloseIdleConnections].
 //
 // To erase personal data:
@@ -306,7 +307,7 @@ package client
 //	writer       bulk writes
 //	accounts     the rules of books, and the terms of accounts
 //	transfer     transfers between balances, singly and in lists
-//	statement    the changes of a balance, with their batches and transfers
+//	statement    the changes of a balance, with their batches and transfers; posted lines and open holds
 //	subject      erasure and its receipts
 //	remains      what stays readable after an erasure, a tenant's closing or an expiry
 //	evidence     evidence files

@@ -49,6 +49,9 @@ type HistoryOptions struct {
 
 	AllowIncomplete bool // as in RangeOptions
 	Paging
+
+	// acceptsUnwritten lets the history before Before be empty for a key that was never written, which saves a request.
+	acceptsUnwritten bool
 }
 
 // EntriesOptions configures [Client.Entries].

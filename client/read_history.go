@@ -70,6 +70,8 @@ func (kp *keyProver) listAllVersions(
 		return err
 	}
 	switch {
+	case o.acceptsUnwritten && len(records) == 0:
+		return nil
 	case o.Before != nil && (len(records) == 0 || *o.Before == 0):
 		return kp.checkWritten(ctx, via, key, o.Consistency)
 	case len(records) == 0:

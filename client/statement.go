@@ -10,7 +10,7 @@ import (
 	"github.com/scribe-ledger/scribe/internal/payments/integer"
 )
 
-// StatementOptions configures [Client.Statement].
+// StatementOptions configures [Client.Statement] and [Client.PostedStatement].
 type StatementOptions struct {
 	Before   *uint64   // if set, only lines with a smaller seq; pass the last line's Seq to continue
 	Limit    uint64    // total lines; 0 means no limit
@@ -51,44 +51,77 @@ const statementPageLines, maxStatementBatch = 100, 100
 // https://github.com/scribe-ledger/scribe/blob/main/docs/reference/format/answer.md.
 func (c *Client) Statement(ctx context.Context, key string, o StatementOptions) iter.Seq2[*StatementLine, error] {
 	return func(yield func(*StatementLine, error) bool) {
-		var page []*StatementLine
-		flush := func() bool {
-			if err := c.addOthers(ctx, page); err != nil {
-				yield(nil, proofRequestError("reading the batches of the statement", err))
-				return false
+		for page, err := range c.statementPages(ctx, key, o) {
+			if err == nil {
+				_, err = c.addOthers(ctx, page.lines, false)
 			}
-			for _, line := range page {
-				if !yield(line, nil) {
-					return false
-				}
-			}
-			page = page[:0]
-			return true
-		}
-		var newer *StatementLine // waits for the preceding balance
-		var count uint64
-		for e, err := range c.statementVersions(ctx, key, o) {
 			if err != nil {
 				yield(nil, err)
 				return
 			}
-			line := &StatementLine{Seq: e.Seq, Time: e.Time, Balance: balanceOfEntry(e), Entry: e}
-			if newer != nil {
-				newer.setAmount(line.Balance)
-				newer = nil
-				if len(page) == statementPageLines && !flush() {
+			for _, line := range page.lines {
+				if !yield(line, nil) {
 					return
 				}
 			}
-			if e.Time.Before(o.From) || (o.Limit > 0 && count == o.Limit) {
+		}
+	}
+}
+
+// A statementPage has consecutive lines, newest first, which lack their other entries.
+type statementPage struct {
+	lines     []*StatementLine
+	preceding *StatementLine // the version before the oldest line, or nil
+}
+
+// statementPages yields at least one page or an error.
+func (c *Client) statementPages(ctx context.Context, key string, o StatementOptions) iter.Seq2[statementPage, error] {
+	return func(yield func(statementPage, error) bool) {
+		var lines []*StatementLine // The last one waits for the preceding balance.
+		var count uint64
+		for e, err := range c.statementVersions(ctx, key, o) {
+			if err != nil {
+				yield(statementPage{}, err)
+				return
+			}
+			line := &StatementLine{Seq: e.Seq, Time: e.Time, Balance: balanceOfEntry(e), Entry: e}
+			if len(lines) > 0 {
+				lines[len(lines)-1].setAmount(line.Balance)
+			}
+
+			isAfterEnd := e.Time.Before(o.From) || (o.Limit > 0 && count == o.Limit)
+			if isAfterEnd || len(lines) == statementPageLines {
+				if !yield(statementPage{lines, line}, nil) || isAfterEnd {
+					return
+				}
+				lines = nil
+			}
+			lines = append(lines, line)
+			count++
+		}
+		if len(lines) > 0 {
+			lines[len(lines)-1].setAmount(new(big.Int))
+		}
+		yield(statementPage{lines: lines}, nil)
+	}
+}
+
+// shortStatementPages is like statementPages without o.Limit, for a caller that may stop after any page. It
+// reads no further than the page that it yields.
+func (c *Client) shortStatementPages(ctx context.Context, key string, o StatementOptions) iter.Seq2[statementPage, error] {
+	return func(yield func(statementPage, error) bool) {
+		next := StatementOptions{Before: o.Before, Limit: statementPageLines, From: o.From, To: o.To}
+		for {
+			var page statementPage
+			var err error
+			for page, err = range c.statementPages(ctx, key, next) {
 				break
 			}
-			newer, page, count = line, append(page, line), count+1
+			if !yield(page, err) || page.preceding == nil || page.preceding.Time.Before(o.From) {
+				return
+			}
+			next.Before, next.To = new(page.preceding.Seq+1), time.Time{}
 		}
-		if newer != nil {
-			newer.setAmount(new(big.Int))
-		}
-		flush()
 	}
 }
 
@@ -104,7 +137,7 @@ func (c *Client) statementVersions(ctx context.Context, key string, o StatementO
 	}
 	if !c.verifiesReads() {
 		list.Filter = &Filter{To: o.To}
-		return c.direct().listHistory(ctx, key, list)
+		return c.listCompleteHistory(ctx, key, list)
 	}
 	if last := seqBefore(o.Before); last != nil {
 		if err := c.requireReached(ctx, *last, Consistency{}); err != nil {
@@ -122,8 +155,16 @@ func (c *Client) statementVersions(ctx context.Context, key string, o StatementO
 		}
 		list.Before = new(min(end, *cmp.Or(o.Before, &end)))
 	}
+	return c.listCompleteHistory(ctx, key, list)
+}
+
+// listCompleteHistory lists the versions of a key. A verifying client never settles for their inclusion.
+func (c *Client) listCompleteHistory(ctx context.Context, key string, o HistoryOptions) iter.Seq2[*Entry, error] {
+	if !c.verifiesReads() {
+		return c.direct().listHistory(ctx, key, o)
+	}
 	return listOf(func(yield func(*Entry) bool) error {
-		return c.versions.completeHistory(ctx, c.direct(), key, list, yield)
+		return c.versions.completeHistory(ctx, c.direct(), key, o, yield)
 	})
 }
 

@@ -38,26 +38,36 @@ func (l *StatementLine) addOther(e *Entry) {
 	l.Incomplete = l.Incomplete || (e.Op == OpPut && !e.HasValue && !e.Erased)
 }
 
-// addOthers sets Others, Incomplete and TransferKey of a page of lines. That takes one request, unless a
-// transfer's record is large.
-func (c *Client) addOthers(ctx context.Context, lines []*StatementLine) error {
+// addOthers sets Others, Incomplete and TransferKey of a page of lines, and returns their transfers. That takes
+// one request, unless a transfer's record is large.
+func (c *Client) addOthers(ctx context.Context, lines []*StatementLine, withReservations bool) (*pageTransfers, error) {
+	entries, err := c.fetchOthers(ctx, lines, withReservations)
+	t := &pageTransfers{entries: entries, byLine: make(map[uint64]*storedRecord)}
+	if err == nil {
+		err = t.nameTransfers(ctx, c.direct(), lines)
+	}
+	return t, proofRequestError("reading the batches of the statement", err)
+}
+
+// fetchOthers sets Others and Incomplete of a page of lines, and returns the entries that it has read.
+func (c *Client) fetchOthers(ctx context.Context, lines []*StatementLine, withReservations bool) (map[uint64]*Entry, error) {
 	var seqs []uint64
 	for _, l := range lines {
 		seqs, l.Incomplete = append(seqs, l.otherSeqs()...), l.Entry.Batch.Count > 1
 	}
 	if len(seqs) == 0 {
-		return nil
+		return nil, nil
 	}
 	slices.Sort(seqs)
-	entries, err := c.fetchIncluded(ctx, c.direct(), slices.Compact(seqs))
+	entries, err := c.fetchIncluded(ctx, c.direct(), slices.Compact(seqs), withReservations)
 	if IsCode(err, CodeProofUnavailable) {
-		return nil
+		return nil, nil
 	} else if err != nil {
-		return err
+		return nil, err
 	}
 	own, err := c.access.prove(ctx, c.direct())
 	if err != nil {
-		return err
+		return nil, err
 	}
 	for _, l := range lines {
 		l.Incomplete = l.isInLargeBatch()
@@ -65,23 +75,23 @@ func (c *Client) addOthers(ctx context.Context, lines []*StatementLine) error {
 			switch e := entries[seq]; {
 			case e == nil && c.verifiesReads() && own.prefixes == nil:
 				// An access key without prefixes may read every entry, so the server has withheld one.
-				return invalidProof("record", "the batch of entry %d lacks entry %d", l.Seq, seq)
+				return nil, invalidProof("record", "the batch of entry %d lacks entry %d", l.Seq, seq)
 			case e == nil:
 			case !e.Time.Equal(l.Time) || e.Principal != l.Entry.Principal:
 				// No hash covers the extent of a batch, but all its entries have one time and one writer.
-				return invalidProof("record", "entry %d cannot be in the batch of entry %d", seq, l.Seq)
+				return nil, invalidProof("record", "entry %d cannot be in the batch of entry %d", seq, l.Seq)
 			default:
 				l.addOther(e)
 			}
 		}
 	}
-	return nameTransfers(ctx, c.direct(), lines, entries)
+	return entries, nil
 }
 
 // fetchIncluded returns the entries that the server shows for some ascending seqs, with the values and
-// the erasures that it proves.
-func (c *Client) fetchIncluded(ctx context.Context, via sender, seqs []uint64) (map[uint64]*Entry, error) {
-	r := stateproof.AnswerRequest{IncludedValues: true}
+// the erasures that it proves. With withReservations, it also returns the values that the server has added.
+func (c *Client) fetchIncluded(ctx context.Context, via sender, seqs []uint64, withReservations bool) (map[uint64]*Entry, error) {
+	r := stateproof.AnswerRequest{IncludedValues: true, Reservations: withReservations}
 	for _, seq := range seqs {
 		r.Included = stateproof.AppendSeq(r.Included, seq)
 	}
@@ -98,13 +108,15 @@ func (c *Client) fetchIncluded(ctx context.Context, via sender, seqs []uint64) (
 		if record := s.answer.At(v.Seq); record != nil {
 			if id, status, err := verify.CheckStatus(record, string(v.Data)); err == nil {
 				statuses[id] = status
+			} else if withReservations {
+				seqs = append(seqs, v.Seq)
 			}
 		}
 	}
 	entries := make(map[uint64]*Entry, len(seqs))
 	for _, seq := range seqs {
 		record := s.answer.At(seq)
-		if record == nil {
+		if record == nil || entries[seq] != nil {
 			continue
 		}
 		e, err := s.entryOf(record, true)

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"crypto/sha256"
+	"encoding/json"
 	"slices"
 
 	"github.com/scribe-ledger/scribe/internal/payments/transfer"
@@ -19,15 +20,28 @@ type lineRecord struct {
 	lines []*StatementLine
 }
 
-// nameLines sets the TransferKey of the lines that the record claims. value is that of its entry.
-func (r *lineRecord) nameLines(value []byte) {
+// A storedRecord is a valid record, and its entry.
+type storedRecord struct {
+	*transfer.Record
+	entry *Entry
+}
+
+// pageTransfers has the transfers of a page of lines.
+type pageTransfers struct {
+	entries map[uint64]*Entry        // those that were read for the page
+	byLine  map[uint64]*storedRecord // by the seq of each line that names one
+}
+
+// nameLines sets the TransferKey of the lines that r claims. value is that of its entry.
+func (t *pageTransfers) nameLines(r *lineRecord, value []byte) {
 	record, err := transfer.Parse(value)
 	if err != nil {
 		return
 	}
+	stored := &storedRecord{record, r.entry}
 	for _, l := range r.lines {
 		if record.Claims(r.entry.Seq, l.Seq, l.Entry.Key, l.Amount) {
-			l.TransferKey = r.entry.Key
+			l.TransferKey, t.byLine[l.Seq] = r.entry.Key, stored
 		}
 	}
 }
@@ -61,18 +75,18 @@ func (l *StatementLine) precedingRecord(entries map[uint64]*Entry) *Entry {
 
 // nameTransfers sets the TransferKey of a page of lines. It reads the records that are too large for a
 // proof, such as those of payouts, with shared requests.
-func nameTransfers(ctx context.Context, via sender, lines []*StatementLine, entries map[uint64]*Entry) error {
+func (t *pageTransfers) nameTransfers(ctx context.Context, via sender, lines []*StatementLine) error {
 	var unread []*lineRecord
-	for _, r := range findRecords(lines, entries) {
+	for _, r := range findRecords(lines, t.entries) {
 		if r.entry.HasValue {
-			r.nameLines(r.entry.Value)
+			t.nameLines(r, r.entry.Value)
 		} else {
 			unread = append(unread, r)
 		}
 	}
 	for len(unread) > 0 {
 		var err error
-		unread, err = readLargeRecords(ctx, via, unread)
+		unread, err = t.readLargeRecords(ctx, via, unread)
 		if err != nil {
 			return err
 		}
@@ -82,7 +96,7 @@ func nameTransfers(ctx context.Context, via sender, lines []*StatementLine, entr
 
 // readLargeRecords reads some records in the state of the first, and names their lines. It returns the others,
 // which did not fit in the response or were replaced before that state. It never returns the first.
-func readLargeRecords(ctx context.Context, via sender, records []*lineRecord) (unread []*lineRecord, _ error) {
+func (t *pageTransfers) readLargeRecords(ctx context.Context, via sender, records []*lineRecord) (unread []*lineRecord, _ error) {
 	keys := make([]string, len(records))
 	for i, r := range records {
 		keys[i] = r.entry.Key
@@ -94,7 +108,7 @@ func readLargeRecords(ctx context.Context, via sender, records []*lineRecord) (u
 	for i, r := range records {
 		switch {
 		case i < len(read.Values) && read.Values[i] != nil && r.entry.hasContent(read.Values[i].Data):
-			r.nameLines(read.Values[i].Data)
+			t.nameLines(r, read.Values[i].Data)
 		case i > 0:
 			unread = append(unread, r)
 		}
@@ -107,4 +121,52 @@ func (e *Entry) hasContent(value []byte) bool {
 	r := tlog.Record{Seq: e.Seq, Time: e.Time.UnixMicro(), Op: tlog.OpPut, Key: []byte(e.Key), ContentType: e.ContentType,
 		Principal: e.Principal, ValueSize: uint64(len(value)), ValueHash: sha256.Sum256(value)}
 	return r.LeafHash() == e.LeafHash
+}
+
+// dataOf returns the data of a record, which is nil if it has none or if that is unavailable.
+func (t *pageTransfers) dataOf(r *storedRecord) (_ json.RawMessage, isUnavailable bool) {
+	if !r.HasSubject {
+		return r.Data, false
+	}
+
+	e := t.entries[r.entry.Seq+1]
+	if e == nil || e.Key != r.entry.Key+transfer.DataSuffix || !e.HasValue {
+		return nil, true
+	}
+	data, isWrapped := transfer.UnwrapData(e.Value)
+	if !isWrapped || string(data) == "null" {
+		return nil, !isWrapped
+	}
+	return data, false
+}
+
+// descriptionOf is like dataOf, but lets a capture without data inherit that of its reservation.
+func (t *pageTransfers) descriptionOf(r *storedRecord) (_ json.RawMessage, isUnavailable bool) {
+	if !r.IsCapture() || r.Data != nil || r.HasSubject {
+		return t.dataOf(r)
+	}
+	if reservation := t.findReservation(r); reservation != nil {
+		return t.dataOf(reservation)
+	}
+	return nil, true
+}
+
+// findReservation returns the reservation of a capture, or nil if the server has not sent it.
+func (t *pageTransfers) findReservation(capture *storedRecord) *storedRecord {
+	key := capture.HoldKey(capture.entry.Key)
+	var newest *Entry
+	for _, e := range t.entries {
+		if e.Key == key && e.Seq < capture.entry.Seq && (newest == nil || e.Seq > newest.Seq) {
+			newest = e
+		}
+	}
+	if newest == nil || !transfer.HasRecordType(newest.ContentType, newest.SubjectID) {
+		return nil
+	}
+
+	record, err := transfer.Parse(newest.Value)
+	if err != nil || !record.OpensHold() || record.Payer() != capture.Payer() {
+		return nil
+	}
+	return &storedRecord{record, newest}
 }

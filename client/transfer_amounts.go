@@ -156,7 +156,7 @@ func (c *Client) readAmounts(ctx context.Context, checks []*amountCheck) (map[st
 		return nil, nil
 	}
 	slices.Sort(seqs)
-	entries, err := c.fetchIncluded(ctx, via, slices.Compact(seqs))
+	entries, err := c.fetchIncluded(ctx, via, slices.Compact(seqs), false)
 	if err != nil {
 		return nil, err
 	}

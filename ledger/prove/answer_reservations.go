@@ -26,16 +26,16 @@ func (b *answerProver) noteCapture(e *ledger.Entry) {
 	// A large record has not been read, so only the client can tell whether it needs the reservation.
 	if uint64(len(e.Value)) == e.ValueSize {
 		r, err := transfer.Parse(e.Value)
-		isCapture := err == nil && r.Hold != nil && r.Hold.Action == transfer.Capture
-		if !isCapture || r.Data != nil || r.HasSubject {
+		if err != nil || !r.IsCapture() || r.Data != nil || r.HasSubject {
 			return
 		}
 	}
 	b.holds = append(b.holds, stateproof.KeyAt{Key: hold, Before: e.Seq})
 }
 
+// holdKeyOf is like transfer.Record.HoldKey, for a record that has not been read.
 func holdKeyOf(key string) string {
-	if hold, _, isStep := strings.CutLast(key, "+step/"); isStep && !strings.HasSuffix(key, transfer.CloseSuffix) {
+	if hold, _, isStep := strings.CutLast(key, transfer.StepInfix); isStep && !strings.HasSuffix(key, transfer.CloseSuffix) {
 		return hold
 	}
 	return strings.TrimSuffix(key, transfer.CloseSuffix)
