@@ -72,13 +72,21 @@ func (s *server) readHistory(ctx context.Context, c *call) (any, error) {
 	}
 	o := client.HistoryOptions{Reverse: r.Reverse, Values: !r.KeysOnly, Limit: b.readLimit(), Paging: b.paging()}
 	err = s.collectVersions(ctx, b, key, o)
-	absence, isResponse := err.(*client.Error) // A wrapped one is the cause of another failure.
-	if isResponse && absence.Code == client.CodeKeyNotFound && absence.Proven.Guarantee == client.Current {
+	if absence := asProvenAbsence(err); absence != nil {
 		b.proven = absence.Proven
 	} else if err != nil {
 		return nil, err
 	}
 	return b.finish()
+}
+
+// asProvenAbsence returns err if it proves that a key was never written, and otherwise nil.
+func asProvenAbsence(err error) *client.Error {
+	absence, isResponse := err.(*client.Error) // A wrapped one is the cause of another failure.
+	if !isResponse || absence.Code != client.CodeKeyNotFound || absence.Proven.Guarantee != client.Current {
+		return nil
+	}
+	return absence
 }
 
 func (s *server) collectVersions(ctx context.Context, b *pageBuilder, key string, o client.HistoryOptions) (err error) {

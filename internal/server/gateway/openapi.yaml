@@ -273,6 +273,57 @@ paths:
             application/json:
               schema: {$ref: '#/components/schemas/Page'}
         default: {$ref: '#/components/responses/Failure'}
+  /verified/posted_statement:
+    post:
+      tags: [Verified]
+      operationId: postedStatement
+      summary: Read a page of what was posted to an account, newest first
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/PostedStatementRequest'}
+      responses:
+        '200':
+          description: The verified result.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/PostedPage'}
+        default: {$ref: '#/components/responses/Failure'}
+  /verified/open_holds:
+    post:
+      tags: [Verified]
+      operationId: openHolds
+      summary: List the open holds of an account, newest first
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/OpenHoldsRequest'}
+      responses:
+        '200':
+          description: The verified result.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/OpenHoldList'}
+        default: {$ref: '#/components/responses/Failure'}
+  /verified/unit:
+    post:
+      tags: [Verified]
+      operationId: unit
+      summary: Read the unit and the scale with which to print the amounts of an account
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/AccountRequest'}
+      responses:
+        '200':
+          description: The node's claim, which has no proof.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/AccountUnit'}
+        default: {$ref: '#/components/responses/Failure'}
 components:
   securitySchemes:
     accessKey: {type: http, scheme: bearer, description: The access key that the gateway itself uses.}
@@ -620,6 +671,73 @@ components:
         uncovered: {type: integer, format: int64, description: "The documents that may match, but that the index cannot evaluate."}
         exact: {type: boolean, description: "If false, there may be more of those."}
         only_erased: {type: boolean, description: "A member has signed that all of those are erased or expired."}
+    PostedStatementRequest:
+      type: object
+      additionalProperties: false
+      required: [key]
+      properties:
+        key: {type: string}
+        before: {type: integer, format: int64, description: "To continue, the seq of the preceding page's last line."}
+        limit: {type: integer, format: int32, description: "At most 1000. The default is 100."}
+        from_time: {type: string, description: "Only lines at or after this time, in RFC 3339."}
+        to_time: {type: string, description: "Only lines before this time."}
+    PostedPage:
+      type: object
+      additionalProperties: true
+      required: [lines, more]
+      properties:
+        lines: {type: array, items: {$ref: '#/components/schemas/PostedLine'}}
+        more: {type: boolean}
+        proven: {$ref: '#/components/schemas/Proven'}
+    PostedLine:
+      type: object
+      additionalProperties: true
+      required: [seq, time]
+      properties:
+        seq: {type: integer, format: int64}
+        time: {type: string}
+        writer: {type: string}
+        amount: {type: string, description: "Absent if a value of the account is no integer."}
+        balance: {type: string, description: "The available amount plus the held one, after the line."}
+        transfer: {type: string, description: "The key of the record, if the access key may read it."}
+        hold: {type: string, description: "For a capture, the key of its hold."}
+        accounts: {type: array, items: {type: string}, description: "The other side of the transfer."}
+        data: {type: string, description: "A JSON text. A capture without data has that of its reservation."}
+        data_unavailable: {type: boolean, description: "The transfer may have data that is erased, withheld, forbidden, too large or unreachable."}
+    OpenHoldsRequest:
+      type: object
+      additionalProperties: false
+      required: [key]
+      properties:
+        key: {type: string}
+        before: {type: integer, format: int64, description: "List the holds that were open before this seq."}
+    OpenHoldList:
+      type: object
+      additionalProperties: true
+      required: [holds]
+      properties:
+        holds: {type: array, items: {$ref: '#/components/schemas/OpenHold'}}
+        proven: {$ref: '#/components/schemas/Proven'}
+    OpenHold:
+      type: object
+      additionalProperties: true
+      required: [key, amount, seq, time, deadline]
+      properties:
+        key: {type: string}
+        amount: {type: string, description: "What the hold has left."}
+        seq: {type: integer, format: int64, description: "Of the reservation."}
+        time: {type: string}
+        deadline: {type: string}
+        data: {type: string, description: "The JSON text of the reservation's data."}
+        data_unavailable: {type: boolean}
+    AccountUnit:
+      type: object
+      additionalProperties: true
+      required: [key]
+      properties:
+        key: {type: string}
+        unit: {type: string, description: "Absent if no book gives the key a unit."}
+        scale: {type: integer, format: int32, description: "With 2, print the amount 1250 as 12.50. Absent if the unit has none."}
     Proven:
       type: object
       description: The guarantee of a result.

@@ -83,6 +83,10 @@ func newServer(c *client.Client, opts Options) *server {
 		routePrefix + "history":  s.readHistory,
 		routePrefix + "query":    s.readQuery,
 		routePrefix + "entries":  s.readEntries,
+
+		routePrefix + "posted_statement": s.readPostedStatement,
+		routePrefix + "open_holds":       s.readOpenHolds,
+		routePrefix + "unit":             s.readUnit,
 	}
 	return s
 }

@@ -36,8 +36,9 @@ var unverifiedMethods = map[string]string{
 		DescribeSubject Document FetchBundle FetchKeyChanges FetchProof FetchVerifiers FindErasedPuts FindErasedSubjects
 		FindNamesakes FindWriterPrefixes Health HeldSubjects Indexes Keys ListKeys Members Outcome Ping PlaintextVersions
 		Retentions SearchPlaintext Status Subjects Tenant Tenants TierStatus Uncovered`,
-	"sends another action or state than a covered method, and is verified like it":          `CloseAccount ExpireHold ReopenAccount`,
-	"is proven, but only Go has it, and package e2e/forward tests it against a false claim": `ReservedPrefix`,
+	"sends another action or state than a covered method, and is verified like it":                    `CloseAccount ExpireHold ReopenAccount`,
+	"derives its result from the reads of Statement, and package httpapi tests it against false ones": `OpenHolds PostedStatement`,
+	"is proven, but only Go has it, and package e2e/forward tests it against a false claim":           `ReservedPrefix`,
 	"is an operator's request, whose response has no proof": `AddIndex AddKey BackUpKeyStore CloseTenant
 		CloseTenantWithOptions CloseTenantWithProgress Compact ConfirmBackup ConfirmUpgrade CreateTenant CreateTenantIfAbsent
 		CreateTenantWithOptions Demote DropAccountRules DropIndex Expire Failback Failover ForceLeave Hold HoldTenant InspectStores Join
@@ -95,6 +96,8 @@ func TestEveryGatewayRouteIsCovered(t *testing.T) {
 	documented := findAll(`(?m)^  (/verified/\w+):`, readRepositoryFile(t, "internal/server/gateway/openapi.yaml"))
 
 	covered := []string{"/verified/close", "/verified/reopen"} // They differ from stateRoutes only in their state.
+	// unverifiedMethods has the methods of these.
+	covered = append(covered, "/verified/posted_statement", "/verified/open_holds", "/verified/unit")
 	covered = slices.AppendSeq(slices.AppendSeq(covered, maps.Values(gatewayRoutes)), maps.Values(stateRoutes))
 	slices.Sort(covered)
 	covered = slices.Compact(covered)

@@ -82,6 +82,9 @@ func TestAlteringProxyIsCaughtOnEveryRoute(t *testing.T) {
 		"history": `{"key":"shop/d/2"}`,
 		"query":   `{"index":"by-kind","eq":["a"]}`,
 		"entries": `{"prefix":"shop/d/"}`,
+
+		"posted_statement": `{"key":"shop/wallets/ann"}`,
+		"open_holds":       `{"key":"shop/wallets/ann"}`,
 	}
 	writes := map[string]string{
 		"transfer": transfersOf(payment("1", 30)),
@@ -105,7 +108,7 @@ func TestAlteringProxyIsCaughtOnEveryRoute(t *testing.T) {
 		g := l.startGateway(name)
 		for path := range g.document.Paths.Map() {
 			route := strings.TrimPrefix(path, "/verified/")
-			if reads[route] == "" && writes[route] == "" {
+			if reads[route] == "" && writes[route] == "" && route != "unit" { // A unit has no proof.
 				t.Errorf("no alteration covers %s", path)
 			}
 		}
