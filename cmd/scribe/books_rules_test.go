@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"math/big"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -177,7 +176,7 @@ func TestStatementShowsHolds(t *testing.T) {
 	_, err := m.c.Void(t.Context(), "t/other")
 	testkit.NoError(t, err)
 
-	m.check("statement w/ann/eur"+from, exitOK, "AMOUNT AVAILABLE HELD POSTED", "- - 950 50 1000 - - change",
+	m.check("statement w/ann/eur --entries"+from, exitOK, "AMOUNT AVAILABLE HELD POSTED", "- - 950 50 1000 - - change",
 		"-7 943 57 1000 - t/other reserve", "30 973 7 980 - t/order+close capture to w/shop/eur", "7 980 0 980 - t/other+close void")
 	m.check("statement w/ann/eur --csv", exitOK, "writer,held,posted,hold,payees opening,,,,0,,,0,0,,",
 		",30,973,t/order+close,,7,980,capture,w/shop/eur")
@@ -206,12 +205,21 @@ func TestStatementAsEvidence(t *testing.T) {
 	m.cli.mustRun("pay", "t/busy-2", "w/ann/eur", "w/shop/eur", "1")
 	m.check("statement w/ann/eur -o "+file+" --from-time "+m.now(), exitOK, "wrote 1 record")
 
-	m.cli.mustRun("pay", "t/5", "w/ann/eur", "w/ann/eur!/eur", "1")
-	testkit.NoError(t, os.Remove(file))
-	m.check("statement w/ann/eur -o "+file+from, exitFailure, "would also reveal w/ann/eur!/eur")
-	if _, err := os.Stat(file); err == nil {
-		t.Error("the file with another account was written")
+	// Another account sorts between the account and its held amount.
+	m.cli.mustRun("pay", "t/5", "w/ann/eur", "w/ann/eur smith/eur", "1")
+	for _, name := range []string{file, filepath.Join(filepath.Dir(file), "statement.json")} {
+		held := strings.Replace(name, "statement.", "statement-held.", 1)
+		m.check("statement w/ann/eur -o "+name+from, exitOK, "that amount is in "+held, "wrote 7 records", "wrote 2 records")
+		m.check("verify --proof "+name, exitOK, "amount -1 balance 857", "verified")
+		m.check("verify --proof "+held, exitOK, "amount -50 balance 0", "verified")
+		for _, written := range []string{name, held} {
+			if out := m.cli.mustRun(strings.Fields("verify --proof " + written + m.trust)...); strings.Contains(out, "smith") {
+				t.Errorf("%s reveals the other account: %s", written, out)
+			}
+		}
 	}
+	m.check("statement w/ann/eur -o -"+from, exitFailure, "needs two files")
+	m.check("statement w/ann/eur --posted -o "+file, exitUsage, "omit --posted")
 }
 
 func TestStatementHasFormsForExcel(t *testing.T) {

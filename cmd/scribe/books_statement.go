@@ -5,19 +5,20 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
-	"io"
 	"math/big"
-	"strconv"
+	"path/filepath"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
-	"github.com/scribe-ledger/scribe/internal/admin/calljson"
+	"github.com/scribe-ledger/scribe/internal/admin/bulk/datafile"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/payments/books"
+	"github.com/scribe-ledger/scribe/internal/payments/integer"
 )
 
 // statementCmd implements scribe statement.
@@ -26,17 +27,22 @@ type statementCmd struct {
 	reader *periodReader
 	table  tableFlags
 
-	auditor string
+	auditor           string
+	isPosted, isEvery bool
 }
 
 func newStatementCommand(run *runner, out *printer) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "statement ACCOUNT",
 		Short: "Print the verified statement of an account",
-		Long: `Statement prints an account's opening balance, each change of a period with its
-transfer and its writer, oldest first, and the closing balance. It prints nothing
-until it has verified that no change is missing. If the account has had a hold,
-it shows the available, held and posted amounts, and what each line of a hold does.
+		Long: `Statement prints an account's opening balance, what was posted in a period, oldest
+first, and the closing balance. Each line has its transfer, the other accounts and
+the transfer's data, and a capture is one line. The open holds follow as pending.
+It prints nothing until it has verified that no change is missing.
+
+With --entries, it prints each change of the available amount instead, with its
+writer and the held amount. JSON and tables have those lines, unless --posted is
+given. The terminal and a workbook apply the scale of the account's unit.
 
 With -o FILE.html or FILE.json, it writes evidence that the account's owner can
 check offline, as scribe evidence does. The file starts at the last version before
@@ -45,13 +51,16 @@ the period, which proves the opening balance and the first amount.
 ` + periodTrustHelp,
 		Example: `  scribe pay transfers/1 accounts/bank accounts/ann 100
   scribe statement accounts/ann
-  scribe statement accounts/ann --from-time 2026-03-01 --to-time 2026-04-01 --csv --bom
+  scribe statement accounts/ann --entries
+  scribe statement accounts/ann --from-time 2026-03-01 --to-time 2026-04-01 --posted --csv --bom
   scribe statement accounts/ann -o statement.html`,
 		Args: cobra.ExactArgs(1),
 	}
 	sc := &statementCmd{out: out, reader: newPeriodReader(cmd, run)}
 	sc.table.addFlags(cmd, "write to `FILE`: evidence for .html or .json, and a table for .csv, .tsv or .xlsx")
 	cmd.Flags().StringVar(&sc.auditor, "auditor", "", "in evidence, wait for the auditor with the public `KEY_OR_FILE`, and include its confirmation")
+	cmd.Flags().BoolVar(&sc.isEvery, "entries", false, "show every change of the available amount (the default for JSON and tables)")
+	cmd.Flags().BoolVar(&sc.isPosted, "posted", false, "show what was posted, and the open holds (the default otherwise)")
 	return run.withClient(cmd, sc.run)
 }
 
@@ -66,12 +75,16 @@ func (sc *statementCmd) run(ctx context.Context, c *client.Client, args []string
 	if sc.auditor != "" && !wantsEvidence {
 		return &usageError{"--auditor requires evidence; add -o FILE.html or -o FILE.json"}
 	}
+	view, err := sc.chooseView(wantsEvidence)
+	if err != nil {
+		return err
+	}
 
 	period, err := sc.reader.begin(ctx, c)
 	if err != nil {
 		return err
 	}
-	s, err := books.ReadStatement(ctx, c, args[0], period)
+	s, err := books.ReadStatement(ctx, c, args[0], period, view)
 	if err != nil {
 		return fmt.Errorf("%s: %w", humanize.Key(args[0]), err)
 	}
@@ -85,12 +98,25 @@ func (sc *statementCmd) run(ctx context.Context, c *client.Client, args []string
 	} else {
 		sc.reader.noteEnd(s.End)
 		sc.out.noteSigned(client.Proven{Signed: s.IsSigned})
-		err = sc.printRows(s, period)
+		err = sc.print(ctx, c, args[0], statementReport{s, period, view})
 	}
 	if err == nil && s.LacksEntries {
 		return errLedgerTimeAhead
 	}
 	return err
+}
+
+func (sc *statementCmd) chooseView(wantsEvidence bool) (books.View, error) {
+	isForPerson := !wantsEvidence && !sc.out.json && !sc.table.isTable()
+	switch {
+	case sc.isPosted && sc.isEvery:
+		return 0, &usageError{"choose either --posted or --entries"}
+	case sc.isPosted && wantsEvidence:
+		return 0, &usageError{"evidence has every entry, and no transfer's data; omit --posted"}
+	case sc.isPosted, isForPerson && !sc.isEvery:
+		return books.Posted, nil
+	}
+	return books.EveryEntry, nil
 }
 
 func (sc *statementCmd) saveEvidence(ctx context.Context, c *client.Client, s *books.Statement, p books.Period) error {
@@ -107,112 +133,92 @@ func (sc *statementCmd) saveEvidence(ctx context.Context, c *client.Client, s *b
 	}
 
 	for _, record := range f.Records {
-		if key := string(record.Key); !s.IsOwnKey(key) {
-			return fmt.Errorf("no file was written, because it would also reveal %s, which sorts between the account and "+
-				"its held amount; use scribe evidence for each of the two keys", humanize.Key(key))
+		if !s.IsOwnKey(string(record.Key)) {
+			// Another account sorts between the two keys. Both files end where this one does, so that their sum is the posted amount.
+			o.ToTime = f.Claim.ToTime
+			return sc.saveSplitEvidence(ctx, c, s, o)
 		}
 	}
 	return saver.save(f, sc.table.output, auditor)
 }
 
-// A statementRow is the opening balance, a change or the closing balance.
-type statementRow struct {
-	Kind         string      `json:"kind"`
-	Time         string      `json:"time,omitempty"`
-	Seq          json.Number `json:"seq,omitempty"`
-	Amount       string      `json:"amount,omitempty"`
-	Balance      string      `json:"balance,omitempty"` // the available amount
-	Held         string      `json:"held,omitempty"`
-	Posted       string      `json:"posted,omitempty"`
-	Transfer     string      `json:"transfer,omitempty"`
-	Writer       string      `json:"writer,omitempty"`
-	Hold         string      `json:"hold,omitempty"`
-	Payees       []string    `json:"payees,omitempty"`
-	Completeness string      `json:"completeness,omitempty"` // of the whole statement, in its last row
-}
-
-func newStatementRow(kind string, at time.Time, available, held *big.Int) statementRow {
-	r := statementRow{Kind: kind, Time: formatBookTime(at), Balance: formatAmount(available), Held: formatAmount(held)}
-	if available != nil && held != nil {
-		r.Posted = books.Funds{Available: available, Held: held}.Posted().String()
+// saveSplitEvidence writes one file for the account, and one for its held amount.
+func (sc *statementCmd) saveSplitEvidence(ctx context.Context, c *client.Client, s *books.Statement, o client.EvidenceOptions) error {
+	name := sc.table.output
+	if isStream(name) {
+		return errors.New("the statement needs two files, because another key sorts between the account and its held amount; name a file with -o")
 	}
-	return r
-}
 
-// visitStatementRows stops at the first error of visit.
-func visitStatementRows(s *books.Statement, p books.Period, visit func(statementRow) error) error {
-	if err := visit(newStatementRow("opening", p.From, s.Opening, s.OpeningHeld)); err != nil {
+	saver := evidenceSaver{sc.out, sc.reader.trust}
+	ofAccount, ofHeld := s.SplitEvidence(o)
+	account, err := saver.fetch(ctx, c, ofAccount)
+	if err != nil {
 		return err
 	}
-
-	err := s.VisitLines(func(l books.Line) error {
-		r := newStatementRow("change", l.Time, l.Balance, l.Held)
-		r.Seq, r.Amount = json.Number(strconv.FormatUint(l.Seq, 10)), formatAmount(l.Amount)
-		r.Transfer, r.Writer, r.Hold, r.Payees = l.Transfer, l.Writer, l.Hold, l.Payees
-		return visit(r)
-	})
+	held, err := saver.fetch(ctx, c, ofHeld)
 	if err != nil {
 		return err
 	}
 
-	closing := newStatementRow("closing", p.To, s.Closing, s.ClosingHeld)
-	closing.Completeness = calljson.CompletenessOf(s.IsSigned)
-	return visit(closing)
+	extension := filepath.Ext(name)
+	heldName := strings.TrimSuffix(name, extension) + "-held" + extension
+	fmt.Fprintf(sc.out.stderr, "scribe: another key sorts between the account and its held amount, so that amount is in %s\n", heldName)
+	if err := saver.save(account, name, o.Auditor); err != nil {
+		return err
+	}
+	return saver.save(held, heldName, o.Auditor)
 }
 
-func (sc *statementCmd) printRows(s *books.Statement, p books.Period) error {
-	if sc.table.isTable() {
-		return sc.table.write(sc.out, func(addRow func([]string) error) error {
-			header := statementRow{Kind: "kind", Time: "time", Seq: "seq", Amount: "amount", Balance: "balance", Transfer: "transfer",
-				Writer: "writer", Held: "held", Posted: "posted", Hold: "hold", Payees: []string{"payees"}}
-			if err := addRow(header.cells(s.HasHolds)); err != nil {
-				return err
-			}
-			return visitStatementRows(s, p, func(r statementRow) error { return addRow(r.cells(s.HasHolds)) })
-		})
+func (sc *statementCmd) print(ctx context.Context, c *client.Client, account string, r statementReport) (err error) {
+	if r.PendingErr != nil {
+		sc.reader.trust.warn(r.PendingErr.Error())
+	}
+	if sc.out.json {
+		out := bufio.NewWriter(sc.out.stdout)
+		encoder := json.NewEncoder(out)
+		return cmp.Or(r.visitRows(func(row statementRow) error { return encoder.Encode(row) }), out.Flush())
 	}
 
-	out := bufio.NewWriter(sc.out.stdout) // Flush reports the error of the header.
-	encoder := json.NewEncoder(out)
-	printRow := func(r statementRow) error { return encoder.Encode(r) }
-	if !sc.out.json {
-		header := statementRow{Kind: "KIND", Time: "TIME", Seq: "SEQ", Amount: "AMOUNT", Balance: "BALANCE", Held: "HELD",
-			Posted: "POSTED", Transfer: "TRANSFER", Writer: "WRITER"}
-		if s.HasHolds {
-			header.Balance = "AVAILABLE"
+	isWorkbook := sc.table.file.Format == datafile.XLSX
+	var unit amountUnit
+	if isWorkbook || !sc.table.isTable() {
+		unit, err = readAmountUnit(ctx, c, account)
+		if err != nil {
+			return err
 		}
-		printRow = func(r statementRow) error { return r.print(out, s.HasHolds) }
-		_ = printRow(header)
 	}
-	return cmp.Or(visitStatementRows(s, p, printRow), out.Flush())
+	if sc.table.isTable() {
+		return sc.table.writeCells(sc.out, func(addRow func([]datafile.Cell) error) error { return r.fillTable(addRow, unit, isWorkbook) })
+	}
+	out := bufio.NewWriter(sc.out.stdout)
+	return cmp.Or(r.printText(out, unit), out.Flush())
 }
 
-func (r statementRow) cells(hasHolds bool) []string {
-	cells := []string{r.Kind, r.Time, string(r.Seq), r.Amount, r.Balance, r.Transfer, r.Writer}
-	if hasHolds {
-		cells = append(cells, r.Held, r.Posted, r.Hold, strings.Join(r.Payees, " "))
+// An amountUnit prints the amounts of an account for a person.
+type amountUnit client.Unit
+
+// readAmountUnit returns no unit if the server is too old to know one, or is an archive reader.
+func readAmountUnit(ctx context.Context, c *client.Client, account string) (amountUnit, error) {
+	unit, err := c.Unit(ctx, account)
+	if err != nil && !client.IsCode(err, client.CodeNoRoute) {
+		return amountUnit{}, fmt.Errorf("read the unit of %s: %w", humanize.Key(account), err)
 	}
-	return cells
+	return amountUnit(unit), nil
 }
 
-func (r statementRow) print(out io.Writer, hasHolds bool) error {
-	cell := func(text string) string { return humanize.Key(humanize.OrDash(text)) }
-	line := fmt.Sprintf("%-7s  %-27s  %10s  %12s  %12s", r.Kind, cell(r.Time), cell(string(r.Seq)), cell(r.Amount), cell(r.Balance))
-	if hasHolds {
-		line += fmt.Sprintf("  %12s  %12s", cell(r.Held), cell(r.Posted))
+// format returns "-" for nil. It names the unit only with a scale, because 1250 EUR could be taken for that many euros.
+func (u amountUnit) format(amount *big.Int) string {
+	switch {
+	case amount == nil:
+		return "-"
+	case u.Scale == nil:
+		return amount.String()
 	}
-	line += fmt.Sprintf("  %-12s  %s", cell(r.Writer), cell(r.Transfer))
+	return integer.FormatScaled(amount, *u.Scale) + " " + humanize.Key(u.Name)
+}
 
-	if r.Hold != "" {
-		line += "  " + r.Hold
-	}
-	separator := " to "
-	for _, payee := range r.Payees {
-		line += separator + cell(payee)
-		separator = ", "
-	}
-	_, err := fmt.Fprintln(out, line)
-	return err
+func (u amountUnit) cell(amount *big.Int) datafile.Cell {
+	return datafile.AmountCell(amount, *cmp.Or(u.Scale, new(0)))
 }
 
 // formatBookTime returns "" for the zero time.

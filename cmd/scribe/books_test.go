@@ -67,7 +67,8 @@ func TestBooksAndStatement(t *testing.T) {
 		check("books --accounts s/typo/ --records s/t/", exitNotFound, "check --accounts")
 		check(books+" --from-time "+paid+" --to-time "+paid, exitUsage, "must be later")
 
-		check("statement s/a/ann", exitOK, "opening - - - 0", "100 100 - s/t/1 change", "-70 30 - s/t/2 change", "1000 1030 - - closing - - - 1030")
+		check("statement s/a/ann", exitOK, "opening - - 0", "100 100 s/t/1 s/a/bank posted", "-70 30 s/t/2 s/a/shop posted", "1000 1030 - - closing - - 1030")
+		check("statement s/a/ann --entries", exitOK, "opening - - - 0", "100 100 - s/t/1 change", "-70 30 - s/t/2 change", "1000 1030 - - closing - - - 1030")
 		check("statement s/a/ann --csv"+period, exitOK, "Z,,,100,, change", ",-70,30,s/t/2, closing", "Z,,,30,,")
 		check("statement s/a/ann --json --from-time 2001-01-01T00:00:00Z --to-time "+funded, exitOK, `"balance":"0"} {"kind":"closing"`, completeness)
 		check("statement s/a/ann --csv --from-time 2999-01-01T00:00:00Z", exitOK, ",1030,, closing,,,,1030")

@@ -31,7 +31,7 @@ For a legal hold, which prevents erasure, see scribe subject and scribe tenant.`
 	newStep := func() *holdStepCmd { return &holdStepCmd{payCmd: payCmd{env: env, out: out, exit: exit}} }
 	cmd.AddCommand(newReserveCommand(run, newStep()), newIncreaseCommand(run, newStep()))
 	cmd.AddCommand(newCaptureCommand(run, newStep()), newVoidCommand(run, newStep()),
-		newHoldsExpireCommand(run, env, out, exit))
+		newHoldsListCommand(run, out), newHoldsExpireCommand(run, env, out, exit))
 	return cmd
 }
 

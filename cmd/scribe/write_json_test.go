@@ -63,18 +63,22 @@ var jsonInputs = []jsonInput{
 	{"/verified/history", `{@}`, "key", `"a"`, `"b"`, `["a"]`, "a string"},
 	{"/verified/query", `{"index":"none",@}`, "reverse", `false`, `true`, `0`, "a boolean"},
 	{"/verified/entries", `{@}`, "prefix", `""`, `"b"`, `7`, "a string"},
+	{"/verified/posted_statement", `{"key":"a",@}`, "limit", `1`, `2`, `"1"`, "an integer"},
+	{"/verified/open_holds", `{@}`, "key", `"a"`, `"b"`, `7`, "a string"},
+	{"/verified/unit", `{@}`, "key", `"a"`, `"b"`, `7`, "a string"},
 }
 
 // otherJSONReaders are the files that decode JSON without package calljson, and what they read. A command
 // that reads calls which a user has written belongs in jsonInputs instead.
 var otherJSONReaders = map[string]string{
-	"accounts.go":          "rules that package accounts has parsed and encoded again",
-	"connect_login.go":     "the login that scribe login has saved",
-	"evidence_report.go":   "an evidence file",
-	"subject_plaintext.go": "responses of a node",
-	"subject_receipt.go":   "a receipt that scribe erase has printed",
-	"trust_known.go":       "the known ledgers that scribe has saved",
-	"trust_rotations.go":   "the rotations that scribe has saved",
+	"accounts.go":             "rules that package accounts has parsed and encoded again",
+	"books_statement_rows.go": "the data of a stored transfer",
+	"connect_login.go":        "the login that scribe login has saved",
+	"evidence_report.go":      "an evidence file",
+	"subject_plaintext.go":    "responses of a node",
+	"subject_receipt.go":      "a receipt that scribe erase has printed",
+	"trust_known.go":          "the known ledgers that scribe has saved",
+	"trust_rotations.go":      "the rotations that scribe has saved",
 }
 
 // serveTestGateway serves a gateway for the node of cli, and returns its URL.

@@ -6,6 +6,7 @@ import (
 	"iter"
 	"math/big"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
@@ -13,31 +14,49 @@ import (
 	"github.com/scribe-ledger/scribe/internal/payments/transfer"
 )
 
-// maxKeyBytes is the API's limit for a key.
-const maxKeyBytes = 4096
+// A View selects the lines of a statement.
+type View int
+
+const (
+	EveryEntry View = iota // each change of the available amount
+	Posted                 // each change of the posted amount, and the open holds
+)
 
 // A Line is one change of an account.
 type Line struct {
 	Seq             uint64
 	Time            time.Time
-	Amount, Balance *big.Int // nil if a value is not an integer; the balance is the available amount
-	Held            *big.Int // after the line's transfer; nil unless the statement has holds
+	Amount, Balance *big.Int // available or posted, as the view is; nil if a value is not an integer
 	Transfer        string   // the key of the transfer's record, if there is one
 	Writer          string
-	Hold            string   // transfer.Reserve, Capture or Void if the transfer is a step of a hold
-	Payees          []string // of a capture, on its payer's line
+
+	// These are only for EveryEntry.
+	Held   *big.Int // after the line's transfer; nil unless the statement has holds
+	Hold   string   // the action, if the transfer is a step of a hold
+	Payees []string // of a capture, on its payer's line
+
+	// These are only for Posted. See client.PostedLine.
+	HoldKey         string
+	Accounts        []string
+	Data            []byte
+	DataUnavailable bool
 }
 
 // A Statement is a period of one account. The caller must close it.
 type Statement struct {
-	Opening, Closing *big.Int // nil if the value is not an integer
+	Opening, Closing *big.Int // the available amounts; nil if the value is not an integer
 	// HasHolds indicates that the account has had a hold by the end of the period. The held amounts are nil otherwise.
 	HasHolds                 bool
 	OpeningHeld, ClosingHeld *big.Int
-	IsSigned                 bool // see client.Proven.Signed
+	// Pending has the holds that are open at the end of the period, newest first, in the view Posted. If they
+	// cannot be listed, PendingErr is the reason.
+	Pending    []client.OpenHold
+	PendingErr error
+	IsSigned   bool // see client.Proven.Signed
 	End
 
 	account string
+	view    View
 	// openedAt is the time of the oldest version that gives an opening amount. It is zero if the account has
 	// no version before the period.
 	openedAt      time.Time
@@ -47,8 +66,8 @@ type Statement struct {
 }
 
 // ReadStatement reads a whole statement. It fails with client.CodeKeyNotFound if the account has never existed.
-func ReadStatement(ctx context.Context, c *client.Client, account string, p Period) (*Statement, error) {
-	s := &Statement{account: account}
+func ReadStatement(ctx context.Context, c *client.Client, account string, p Period, view View) (*Statement, error) {
+	s := &Statement{account: account, view: view}
 	end, err := readPeriod(ctx, c, p, func(end periodEnd) error { return s.read(ctx, c, p.From, end.size) })
 	if err != nil {
 		return nil, errors.Join(err, s.Close())
@@ -62,7 +81,7 @@ func (s *Statement) read(ctx context.Context, c *client.Client, from time.Time, 
 	if err := s.lines.close(); err != nil {
 		return err
 	}
-	*s = Statement{account: s.account, Opening: new(big.Int)}
+	*s = Statement{account: s.account, view: s.view, Opening: new(big.Int)}
 
 	for e, err := range c.History(ctx, s.account, client.HistoryOptions{Limit: 1}) {
 		if err != nil {
@@ -90,17 +109,50 @@ func (s *Statement) read(ctx context.Context, c *client.Client, from time.Time, 
 		s.ClosingHeld = held.amount()
 	}
 
-	if err := s.readLines(ctx, c, client.StatementOptions{Before: &size, From: from}, held); err != nil {
-		return err
+	s.Closing = s.Opening
+	o := client.StatementOptions{Before: &size, From: from}
+	if s.view == Posted {
+		err = s.readPosted(ctx, c, o)
+	} else {
+		err = s.readEveryEntry(ctx, c, o, held)
 	}
-	if !s.HasHolds {
-		return nil
+	if err != nil || !s.HasHolds {
+		return err
 	}
 	return s.readOpeningHeld(held, from)
 }
 
-func (s *Statement) readLines(ctx context.Context, c *client.Client, o client.StatementOptions, held *heldVersions) error {
-	s.Closing = s.Opening
+func (s *Statement) readPosted(ctx context.Context, c *client.Client, o client.StatementOptions) error {
+	for line, err := range c.Statement(ctx, s.account, client.StatementOptions{Before: o.Before, From: o.From, Limit: 1}) {
+		if err != nil {
+			return err
+		}
+		s.Closing = line.Balance
+	}
+
+	for l, err := range c.PostedStatement(ctx, s.account, o) {
+		if err != nil {
+			return err
+		}
+		own := Line{Seq: l.Seq, Time: l.Time, Amount: l.Amount, Balance: l.Balance, Transfer: l.TransferKey, Writer: l.Writer,
+			HoldKey: l.HoldKey, Accounts: l.Accounts, Data: l.Data, DataUnavailable: l.DataUnavailable}
+		if err := s.lines.add(own); err != nil {
+			return err
+		}
+	}
+
+	if s.ClosingHeld == nil || s.ClosingHeld.Sign() == 0 {
+		return nil
+	}
+	var err error
+	s.Pending, err = c.OpenHolds(ctx, s.account, client.OpenHoldsOptions{Before: o.Before})
+	if errors.Is(err, client.ErrHoldsUnreadable) {
+		s.PendingErr, err = err, nil // The amounts, and the sum of the holds, need no record.
+	}
+	return err
+}
+
+func (s *Statement) readEveryEntry(ctx context.Context, c *client.Client, o client.StatementOptions, held *heldVersions) error {
 	isNewest := true
 	for line, err := range c.Statement(ctx, s.account, o) {
 		if err != nil {
@@ -113,7 +165,7 @@ func (s *Statement) readLines(ctx context.Context, c *client.Client, o client.St
 		own := Line{Seq: line.Seq, Time: line.Time, Amount: line.Amount, Balance: line.Balance, Transfer: line.TransferKey,
 			Writer: line.Entry.Principal}
 		if s.HasHolds {
-			// A reservation adds to the held amount just after the account, and a closing just before it.
+			// A reservation or an increase adds to the held amount just after the account, and the other steps just before it.
 			if err := held.skipWhile(func(e *client.Entry) bool { return e.Seq > line.Seq+1 }); err != nil {
 				return err
 			}
@@ -152,7 +204,7 @@ func (s *Statement) describeHold(ctx context.Context, c *client.Client, own *Lin
 	}
 
 	own.Hold = record.Hold.Action
-	isPayerOfCapture := own.Hold == transfer.Capture && line.Seq == record.FirstAddSeq(seq)+1
+	isPayerOfCapture := record.IsCapture() && line.Seq == record.FirstAddSeq(seq)+1
 	if isPayerOfCapture { // A payee does not learn who else was paid.
 		for _, payment := range record.Payments() {
 			own.Payees = append(own.Payees, payment.Key)
@@ -174,7 +226,8 @@ func (s *Statement) findHoldRecord(ctx context.Context, c *client.Client, line *
 	}
 
 	// The record or its batch is large. Reading every such record would slow down the statement of a payout.
-	if _, isClosingKey := accounts.ReservationKey(line.TransferKey); !isClosingKey && !s.HasHolds {
+	mayBeCapture := strings.HasSuffix(line.TransferKey, transfer.CloseSuffix) || strings.Contains(line.TransferKey, transfer.StepInfix)
+	if !mayBeCapture && !s.HasHolds {
 		return 0, nil, nil
 	}
 	v, err := c.Get(ctx, line.TransferKey, client.GetOptions{Version: client.AsOfSeq(line.Seq)})
@@ -194,7 +247,7 @@ type heldVersions struct {
 // readHeldVersions starts at the newest version among the ledger's first size entries. The caller must call stop.
 func readHeldVersions(ctx context.Context, c *client.Client, account string, size uint64) (_ *heldVersions, stop func(), _ error) {
 	key := account + transfer.HeldSuffix
-	if len(key) > maxKeyBytes {
+	if len(key) > transfer.MaxKeyBytes {
 		return new(heldVersions), func() {}, nil
 	}
 
@@ -231,6 +284,13 @@ func (s *Statement) Evidence(to time.Time) client.EvidenceOptions {
 		last += transfer.HeldSuffix
 	}
 	return client.EvidenceOptions{Start: s.account, End: last + "\x00", History: true, FromTime: s.openedAt, ToTime: to}
+}
+
+// SplitEvidence selects the same versions as o, a result of Evidence, but no key between the account and its held amount.
+func (s *Statement) SplitEvidence(o client.EvidenceOptions) (account, held client.EvidenceOptions) {
+	account, held = o, o
+	account.End, held.Start = s.account+"\x00", s.account+transfer.HeldSuffix
+	return account, held
 }
 
 // IsOwnKey reports whether key is the account, or sums its holds.

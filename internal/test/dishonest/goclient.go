@@ -443,7 +443,7 @@ func (g *goCall) books() error {
 }
 
 func (g *goCall) periodStatement() error {
-	s, err := books.ReadStatement(g.ctx, g.c, g.Key, g.period())
+	s, err := books.ReadStatement(g.ctx, g.c, g.Key, g.period(), books.EveryEntry)
 	if err != nil {
 		return errors.Join(err) // An account without a version has no statement, which is no claim about a period.
 	}

@@ -102,7 +102,7 @@ func prepare(s *e2e.Sample, command string) {
 		s.MustRun(openBook)
 	case "accounts close":
 		s.MustRun(openBook + "; scribe pay transfers/payout wallets/ann wallets/bank 100")
-	case "holds increase", "holds capture", "holds void", "holds expire":
+	case "holds increase", "holds capture", "holds void", "holds list", "holds expire":
 		s.MustRun(openBook + "; scribe holds reserve transfers/7 wallets/ann 50 --for 1s")
 		s.MustRun("sleep 2") // The hold's deadline and the node's Date header both count whole seconds.
 	case "init member", "init rehearsal":
