@@ -33,7 +33,7 @@ func dishonestRelayMutations() []Mutation {
 		mutation("altered-terms-accepted", "a client accepts other terms than it has asked for", "./client",
 			Edit{File: "client/accounts_terms.go", In: "func (t *termsCall) prove(", Old: "stored != want", New: "want != want"}),
 		mutation("line-names-any-record", "a statement's line names a record that does not claim it", "./client",
-			Edit{File: "client/statement_transfers.go", In: "func (r *lineRecord) nameLines(",
+			Edit{File: "client/statement_transfers.go", In: "func (t *pageTransfers) nameLines(",
 				Old: "record.Claims(r.entry.Seq, l.Seq, l.Entry.Key, l.Amount)", New: "record != nil"}),
 		mutation("earlier-record-unchecked", "the books miss a replaced record of an earlier page or period", model,
 			Edit{File: "internal/payments/books/replaced.go", In: "func (f *replacementFinder) readRecordsBefore(", Old: "size == 0", New: "size >= 0"}),
