@@ -38,8 +38,8 @@
 //   - Manage the indexes of queries: [Client.AddIndex], [Client.AwaitIndex], [Client.Indexes],
 //     [Client.RebuildIndex], [Client.DropIndex].
 //   - Move money: [Client.SubmitTransfer], [Client.SubmitTransfers], [Client.SubmitTransferList].
-//   - Hold money: [Client.Reserve], [Client.Capture], [Client.Void], [Client.ExpireHold].
-//   - Make the ledger enforce double entry: [Client.SetAccountRules], [Client.Books],
+//   - Hold money: [Client.Reserve], [Client.Increase], [Client.Capture], [Client.Void], [Client.ExpireHold].
+//   - Make the ledger enforce double entry: [Client.SetAccountRules], [Client.Books], [Client.Unit],
 //     [Client.DropAccountRules].
 //   - Change the terms of one account: [Client.LimitAccount], [Client.FreezeAccount],
 //     [Client.UnfreezeAccount], [Client.CloseAccount], [Client.ReopenAccount].

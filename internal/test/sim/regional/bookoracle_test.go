@@ -335,7 +335,7 @@ func (b *bookOracle) replayPayment(r *oracleRecord) error {
 		return nil
 	}
 
-	b.counts.add(swept)
+	b.counts.add(sweptAccount)
 	amount := r.Adds[1].Amount
 	if amount < 0 || amount > r.Sweep.UpTo || amount > max(b.balances[r.Adds[0].Key], 0) {
 		return errors.New("a sweep exceeds its cap or its account's balance")

@@ -41,7 +41,7 @@ const (
 	increased       event = "hold increased"
 	capturedInPart  event = "part of a hold captured"
 	exceeded        event = "hold exceeded"
-	swept           event = "account swept"
+	sweptAccount    event = "account swept"
 	voided          event = "hold voided"
 	voidedEarly     event = "hold voided before its reservation"
 	changedTerms    event = "terms changed"
@@ -73,7 +73,7 @@ func TestBooks(t *testing.T) {
 	total := counts{}
 	required := []event{changedRules, paid, declined, captured, voided, voidedEarly, refusedByRules, openAtIncident,
 		restoredBook, failedOverBook, reconciledMoney, evicted, changedTerms, closedAccount, declinedFrozen,
-		declinedByTerms, declinedByRules, forcedDebit, paidPrivately, erased, increased, capturedInPart, exceeded, swept}
+		declinedByTerms, declinedByRules, forcedDebit, paidPrivately, erased, increased, capturedInPart, exceeded, sweptAccount}
 	isMissing := func(e event) bool { return total[e] == 0 && n >= defaultSeeds && !t.Failed() }
 	for i := 0; i < n || i < 4*defaultSeeds && slices.ContainsFunc(required, isMissing); i++ {
 		t.Run(fmt.Sprint(from+i), func(t *testing.T) {
