@@ -39,7 +39,7 @@ export function balanceAfter(row: Row | undefined): bigint | undefined {
 }
 
 /**
- * Describes a version of a balance. Only an add has an amount. `isComplete` indicates that
+ * Describes a version of a balance, in one or two parts. Only an add has an amount. `isComplete` indicates that
  * `preceding`, if any, is known to precede the version.
  */
 export function describeChange(
@@ -51,6 +51,7 @@ export function describeChange(
   const [balance, before] = [balanceAfter(row), balanceAfter(preceding)];
   if (row.op !== "put" || balance === undefined) return undefined;
   const after = `Balance ${formatAmount(balance, unit)}`;
-  if (!isBalance(row) || !isComplete || before === undefined) return after;
-  return `Amount ${balance < before ? "" : "+"}${formatAmount(balance - before, unit)} · ${after}`;
+  if (!isBalance(row) || !isComplete || before === undefined) return [after];
+  const sign = balance < before ? "" : "+";
+  return [`Amount ${sign}${formatAmount(balance - before, unit)}`, after];
 }

@@ -94,7 +94,7 @@ export function Timeline(props: { query: KeyQuery; inputs: unknown[]; selected?:
                 </a>
                 {change && (
                   <div class="change">
-                    <UserText text={change} />
+                    {change.map((part, n) => [n > 0 && " · ", <UserText text={part} />])}
                   </div>
                 )}
                 <div class="muted small">
