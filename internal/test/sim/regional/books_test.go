@@ -273,11 +273,18 @@ func (l *bookLoad) emptyAndClose(ctx context.Context, c *client.Client, account 
 	return err
 }
 
-// sendList sends up to five transfers, and returns one of their errors.
+// sendList sends up to five transfers with further steps of their holds, and returns one of their errors.
 func (l *bookLoad) sendList(ctx context.Context, c *client.Client, r *rand.Rand) error {
 	list := client.TransferList{SkipRejected: r.IntN(2) == 0}
 	for range 1 + r.IntN(5) {
 		list.Transfers = append(list.Transfers, l.drawTransfer(r))
+	}
+
+	// Most holds are declined or closed before a step that is drawn by itself arrives.
+	for _, t := range list.Transfers {
+		if t.Hold != nil && t.Hold.Action == client.HoldReserve {
+			list.Transfers = append(list.Transfers, drawStep(r, t.Key), drawStep(r, t.Key))
+		}
 	}
 
 	results, err := c.SubmitTransferList(ctx, list)
@@ -308,8 +315,7 @@ func (l *bookLoad) drawTransfer(r *rand.Rand) client.Transfer {
 		return t
 	}
 
-	step := fmt.Sprint(r.IntN(3))
-	switch r.IntN(22) {
+	switch r.IntN(20) {
 	case 0, 1:
 		t.Key, credit.Amount = fmt.Sprint(recordsPrefix, "top-up-", id), big.NewInt(60)
 		debit = client.TransferAdd{Key: bankWallet + "eur", Amount: big.NewInt(-60)}
@@ -325,18 +331,25 @@ func (l *bookLoad) drawTransfer(r *rand.Rand) client.Transfer {
 		credit.Key = wallet(id, "usd")
 	case 11:
 		debit.Force = true
-	case 12, 13:
-		return hold(client.HoldStep{Action: client.HoldIncrease, Step: "more-" + step, Amount: big.NewInt(10)})
-	case 14, 15, 16:
-		credit.Amount = big.NewInt(5)
-		return hold(client.HoldStep{Action: client.HoldCapture, Step: "part-" + step}, credit)
-	case 17:
+	case 12, 13, 14:
+		return drawStep(r, fmt.Sprint(recordsPrefix, "hold-", id))
+	case 15:
 		t.Key, t.Sweep = fmt.Sprint(recordsPrefix, "sweep-", id), &client.Sweep{From: debit.Key, To: credit.Key, UpTo: big.NewInt(40)}
 		return t
 	}
 
 	t.Adds = []client.TransferAdd{debit, credit}
 	return t
+}
+
+// drawStep returns an increase or a partial capture of a hold. Its id determines its content.
+func drawStep(r *rand.Rand, key string) client.Transfer {
+	id := r.Int64N(6)
+	if id < 2 {
+		return client.Transfer{Key: key, Hold: &client.HoldStep{Action: client.HoldIncrease, Step: fmt.Sprint(id), Amount: big.NewInt(10)}}
+	}
+	return client.Transfer{Key: key, Hold: &client.HoldStep{Action: client.HoldCapture, Step: fmt.Sprint(id)},
+		Adds: []client.TransferAdd{{Key: wallet(id, "eur"), Amount: big.NewInt(5)}}}
 }
 
 func (l *bookLoad) voidAll(holds []string) {
