@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/big"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -216,6 +217,12 @@ func TestStatementAsEvidence(t *testing.T) {
 			if out := m.cli.mustRun(strings.Fields("verify --proof " + written + m.trust)...); strings.Contains(out, "smith") {
 				t.Errorf("%s reveals the other account: %s", written, out)
 			}
+		}
+	}
+	for _, period := range []string{"", from} {
+		out := m.cli.mustRun(strings.Fields("statement w/ann/eur -o " + file + period + m.trust)...)
+		if periods := regexp.MustCompile(`(?m)^period .*`).FindAllString(out, -1); len(periods) != 2 || periods[0] != periods[1] {
+			t.Errorf("the two files have the periods %q", periods)
 		}
 	}
 	m.check("statement w/ann/eur -o -"+from, exitFailure, "needs two files")

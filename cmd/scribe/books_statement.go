@@ -135,7 +135,7 @@ func (sc *statementCmd) saveEvidence(ctx context.Context, c *client.Client, s *b
 	for _, record := range f.Records {
 		if !s.IsOwnKey(string(record.Key)) {
 			// Another account sorts between the two keys. Both files end where this one does, so that their sum is the posted amount.
-			o.ToTime = f.Claim.ToTime
+			o.AsOfTime, o.ToTime = f.Claim.AsOfTime, f.Claim.ToTime
 			return sc.saveSplitEvidence(ctx, c, s, o)
 		}
 	}
