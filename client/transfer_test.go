@@ -230,7 +230,8 @@ func TestStatementTransferVectors(t *testing.T) {
 			entries[r.Seq] = &Entry{Seq: r.Seq, Key: r.Key, ContentType: r.ContentType, Value: []byte(r.Value), HasValue: true}
 		}
 		line := &StatementLine{Seq: v.Line.Seq, Amount: parseBalance(v.Line.Amount), Entry: &Entry{Key: v.Line.Key, Batch: v.Batch}}
-		if err := nameTransfers(t.Context(), sender{}, []*StatementLine{line}, entries); err != nil || line.TransferKey != v.Want {
+		transfers := &pageTransfers{entries: entries, byLine: make(map[uint64]*storedRecord)}
+		if err := transfers.nameTransfers(t.Context(), sender{}, []*StatementLine{line}); err != nil || line.TransferKey != v.Want {
 			t.Errorf("%s: got %q and %v, want %q", v.Name, line.TransferKey, err, v.Want)
 		}
 	}

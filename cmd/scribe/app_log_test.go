@@ -37,7 +37,7 @@ var (
 	tenant/show tier tier/copy tier/evict tier/status transfer trust trust/accept-loss trust/forget trust/show upgrade
 	upgrade/confirm verify version
 	accounts accounts/close accounts/drop accounts/freeze accounts/limit accounts/set accounts/show accounts/unfreeze
-	holds holds/capture holds/expire holds/increase holds/reserve holds/void
+	holds holds/capture holds/expire holds/increase holds/list holds/reserve holds/void
 	init init/member init/rehearsal`)
 )
 

@@ -22,6 +22,8 @@ type listing struct {
 	status int
 	// isLive is set if the output has figures that change while the node is idle, such as its uptime.
 	isLive bool
+	// textFlag is the flag with which the current version prints the release's text. JSON needs none.
+	textFlag string
 }
 
 const (
@@ -48,8 +50,8 @@ var listings = []listing{
 	{line: "watch shop/users/ --from 0 --limit 5 --erasures"},
 	{line: "export shop/orders/"},
 	{line: "readers shop/orders/2 reads.log"},
-	{line: "statement shop/balance" + verified},
-	{line: "statement bank/accounts/ann" + verified},
+	{line: "statement shop/balance" + verified, textFlag: "--entries"},
+	{line: "statement bank/accounts/ann" + verified, textFlag: "--entries"},
 	{line: "books --accounts bank/accounts/ --records bank/transfers/" + verified},
 	{line: "index list"},
 	{line: "index status"},
@@ -89,7 +91,7 @@ func TestListings(t *testing.T) {
 	for _, c := range listings {
 		t.Run(c.line, func(t *testing.T) {
 			l.compare(t, c, diffText)
-			c.line += " --json"
+			c.line, c.textFlag = c.line+" --json", ""
 			l.compare(t, c, diffJSON)
 		})
 	}
@@ -114,7 +116,7 @@ func (l *ledger) compare(t *testing.T, c listing, diff func(released, current st
 	var released, current result
 	e2e.Eventually(t, func() string {
 		released = l.run(t, *e2e.Older, args...)
-		current = l.run(t, e2e.BinDir(), args...)
+		current = l.run(t, e2e.BinDir(), strings.Fields(c.line+" "+c.textFlag)...)
 		if !c.isLive {
 			return ""
 		}
