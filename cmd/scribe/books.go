@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/admin/bulk/datafile"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
 	"github.com/scribe-ledger/scribe/internal/payments/books"
 )
@@ -30,6 +31,7 @@ type booksCmd struct {
 	opts   books.Options
 	table  tableFlags
 
+	isPosted   bool
 	unaccepted []string // the seqs of the first findings that fail the command
 }
 
@@ -45,9 +47,13 @@ plus its applied transfers. A transfer counts only if the adds in its record sum
 to 0, match the entries that follow the record, and have kept their bounds.
 
 Without flags, it checks every book that has account rules, from their declaration
-on. It totals each unit, shows available, held and posted amounts, and warns of
+on. It shows the posted amounts, in which a hold counts once it is captured, with
+a subtotal for each prefix of the rules and a total for each unit. It warns of
 overdue holds. --records selects a book. For keys without rules, give both
 --accounts and --records. The command needs no personal data and no master key.
+
+JSON and CSV have a line for each key, whose debits and credits include holds.
+With --posted, they have the lines of the terminal and of a workbook instead.
 
 The command names every other change of a balance, with its writer, and every
 record that was deleted or overwritten, which lets its id pay twice. It prints
@@ -61,13 +67,14 @@ A finding stays in the ledger. Once you have dealt with it, pass its seq to
 ` + periodTrustHelp,
 		Example: `  scribe pay transfers/1 accounts/bank accounts/ann 100
   scribe books --accounts accounts/ --records transfers/
-  scribe books --accounts accounts/ --records transfers/ --from-time 2026-03-01 --csv`,
+  scribe books --accounts accounts/ --records transfers/ --from-time 2026-03-01 --csv --posted`,
 		Args: cobra.NoArgs,
 	}
 	bc := &booksCmd{out: out, reader: newPeriodReader(cmd, run)}
 	cmd.Flags().StringArrayVar(&bc.opts.Accounts, "accounts", nil, "`PREFIX` of accounts that have no rules (repeatable)")
 	cmd.Flags().StringArrayVar(&bc.opts.Records, "records", nil, "`PREFIX` of the transfers' records (repeatable)")
 	cmd.Flags().Func("accept", "accept the findings of the entries with these comma-separated `SEQS` (repeatable)", bc.addAccepted)
+	cmd.Flags().BoolVar(&bc.isPosted, "posted", false, "in JSON and CSV, show the posted amounts and the subtotals")
 	bc.table.addFlags(cmd, "write the trial balance to `FILE`, which ends in .csv, .tsv or .xlsx")
 	return run.withClientOrArchive(cmd, bc.run)
 }
@@ -134,17 +141,21 @@ func (bc *booksCmd) run(ctx context.Context, c *client.Client, _ []string) (err 
 }
 
 func (bc *booksCmd) printResult(out *bufio.Writer, b *books.TrialBalance) error {
+	isWorkbook := bc.table.file.Format == datafile.XLSX
+	isForPeople := isWorkbook || (!bc.table.isTable() && !bc.out.json)
+	view := newBalanceView(b, bc.isPosted || isForPeople)
+
 	switch {
 	case bc.table.isTable():
-		err := bc.table.write(bc.out, func(addRow func([]string) error) error { return addTrialBalanceRows(b, addRow) })
+		err := bc.table.writeCells(bc.out, func(addRow func([]datafile.Cell) error) error { return view.addRows(addRow, isWorkbook) })
 		if err != nil {
 			return err
 		}
 		printVerdictOfBooks(out, b)
 	case bc.out.json:
-		encodeTrialBalance(out, b)
+		view.encode(out)
 	default:
-		printTrialBalance(out, b)
+		view.print(out)
 		printVerdictOfBooks(out, b)
 	}
 	return out.Flush()
@@ -166,7 +177,7 @@ func (bc *booksCmd) noteEmptyPrefixes(b *books.TrialBalance) {
 		return
 	}
 	for _, prefix := range bc.opts.Accounts {
-		if !slices.ContainsFunc(b.Accounts, func(a *books.Account) bool { return strings.HasPrefix(a.Key, prefix) }) {
+		if !slices.ContainsFunc(b.Accounts, func(a *books.BalanceLine) bool { return strings.HasPrefix(a.Key, prefix) }) {
 			bc.reader.trust.warn("no account has the prefix %s in the period", humanize.Key(prefix))
 		}
 	}

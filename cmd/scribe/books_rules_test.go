@@ -92,14 +92,16 @@ func TestBooksReadTheRules(t *testing.T) {
 	m.setRules()
 
 	const twice = "340282366920938463463374607431768211454"
-	for _, command := range []string{"books", "books --records t/", "books" + from} {
-		stderr := m.check(command, exitOK, "923 923 57 980 EUR w/ann/eur", "943 57 1000 EUR total of 2 accounts",
-			"3 0 0 0 3 3 0 3 XAU gold/ann", "OK: ", "t/late: its hold of 50 on w/ann/eur is overdue")
+	const overdue = "t/late: its hold of 50 on w/ann/eur is overdue"
+	const earlier = "holds from before the period are still open on 1 account, such as 57 on w/ann/eur"
+	for command, warning := range map[string]string{"books": overdue, "books --records t/": overdue, "books" + from: earlier} {
+		stderr := m.check(command, exitOK, "1000 -20 0 0 980 923 57 EUR w/ann/eur", "1000 943 57 EUR total of 2 accounts",
+			"3 0 0 0 3 3 0 XAU gold/ann", "OK: ", warning)
 		if strings.Count(stderr, "warning") != 1 {
 			t.Errorf("%s: only one hold is overdue:\n%s", command, stderr)
 		}
 	}
-	m.check("books --csv", exitOK, "kind,key,unit,opening,debits,credits,other,closing,available,held,posted account,",
+	m.check("books --csv", exitOK, "kind,key,unit,opening,debits,credits,other,closing,available,held,posted,posted_debits,posted_credits account,",
 		"account,w/ann/eur,EUR,1000,-87,10,0,923,923,57,980", "total,,USD,0,-"+twice+","+twice+",0,0,0,0,0")
 	m.check("books --json", exitOK, `{"kind":"unit","unit":"EUR","opening":"1000"`, `{"kind":"total","accounts":7,"transfers":6`)
 	m.check("books --records other/", exitUsage, "no book has account rules")
@@ -161,7 +163,7 @@ func TestAnAuditorNeedsNoPersonalData(t *testing.T) {
 	m.cli.env[keyFromEnv] = confirmer
 
 	for _, source := range []string{"", " --bucket " + backup} {
-		m.check("books"+source, exitOK, "840 840 0 840 EUR w/ann/eur", "4 transfers", "OK: ")
+		m.check("books"+source, exitOK, "840 840 0 EUR w/ann/eur", "4 transfers", "OK: ")
 		m.check("audit"+source, exitOK, "compared with the rules in t/+rules")
 	}
 	m.check(audit, exitOK, "entries were audited", "compared with the rules in t/+rules")

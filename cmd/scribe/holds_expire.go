@@ -104,7 +104,6 @@ func (ec *holdsExpireCmd) printExpired(key string, result *client.TransferResult
 	return ec.out.printResult(calljson.ToTransferResult(key, result), "expired  %s", humanize.Key(key))
 }
 
-func (ec *holdsExpireCmd) warnRewound(records string) {
-	fmt.Fprintf(ec.env.stderr, "scribe: warning: the ledger has lost records under %s, as after a restore; reading all of them again\n",
-		humanize.Key(records))
+func (ec *holdsExpireCmd) warnRewound() {
+	fmt.Fprintln(ec.env.stderr, "scribe: warning: the ledger has lost records, as after a restore; reading all of them again")
 }

@@ -1,5 +1,5 @@
 // Package holdexpiry voids the holds of money that have passed their deadline. It is a client of the ledger,
-// and follows the records of each book to know which holds are open.
+// and follows the records of the books to know which holds are open. Many books share one list.
 //
 // # Invariants
 //

@@ -54,7 +54,7 @@ func (b *testBook) run(want string, wantOpen int) {
 	b.Helper()
 	var events []string
 	x, err := Open(b.c, Options{StateFile: b.file,
-		Rewound: func(string) { events = append(events, "rewound") },
+		Rewound: func() { events = append(events, "rewound") },
 		Expired: func(key string, _ *client.TransferResult) error {
 			events = append(events, key)
 			return nil
@@ -160,4 +160,67 @@ func TestWrongFileOrBookIsRejected(t *testing.T) {
 			t.Error("a foreign file is overwritten")
 		}
 	})
+}
+
+func TestHoldStaysOpenAfterItsSteps(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := startBook(t, filepath.Join(t.TempDir(), "state"))
+		b.reserve("t/1", time.Second)
+		_, err := b.c.Increase(t.Context(), "t/1", "more", big.NewInt(2))
+		testkit.NoError(t, err)
+		_, err = b.c.Capture(t.Context(), client.Transfer{Key: "t/1", Hold: &client.TransferHold{Step: "part"},
+			Adds: []client.TransferAdd{{Key: "w/shop", Amount: big.NewInt(3)}}})
+		testkit.NoError(t, err)
+		b.run("", 1)
+
+		time.Sleep(2 * time.Second)
+		b.run("t/1", 1)
+		b.run("", 0)
+	})
+}
+
+// addBook declares a book with one hold, which is overdue after a second.
+func (b *testBook) addBook(name string) {
+	rules := client.AccountRules{Records: name + "/t/", Accounts: []client.AccountLine{{Prefix: name + "/w/", Unit: "EUR"}}}
+	_, err := b.c.SetAccountRules(b.Context(), rules)
+	testkit.NoError(b, err)
+	debit := client.TransferAdd{Key: name + "/w/ann", Amount: big.NewInt(-5)}
+	_, err = b.c.Reserve(b.Context(), client.Reservation{Key: name + "/t/1", Debit: debit, Timeout: time.Second})
+	testkit.NoError(b, err)
+}
+
+func TestBooksThatShareAListLoseNoHold(t *testing.T) {
+	// Each case edits the state of five books, and reports whether the records must then be read again.
+	for name, edit := range map[string]func(books map[string]*bookState) bool{
+		"unchanged":    func(map[string]*bookState) bool { return false },
+		"omitted book": func(books map[string]*bookState) bool { delete(books, "b/t/"); return true },
+		"own position": func(books map[string]*bookState) bool {
+			*books["b/t/"] = bookState{After: "2-0011223344556677", Open: map[holdKey]time.Time{}}
+			return true
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				b := startBook(t, filepath.Join(t.TempDir(), "state"))
+				for _, name := range strings.Fields("a b c d") {
+					b.addBook(name)
+				}
+				b.run("", 0)
+
+				// Only a new pass from the start removes this hold from the state.
+				s, err := loadState(b.file)
+				testkit.NoError(t, err)
+				s.Books["t/"].Open[holdKey{"t/marker"}] = time.Now().Add(time.Hour)
+				wantOpen := 1
+				if isReadAgain := edit(s.Books); isReadAgain {
+					wantOpen = 0
+				}
+				testkit.NoError(t, s.save(b.file))
+
+				b.addBook("e")
+				time.Sleep(2 * time.Second)
+				b.run("a/t/1 b/t/1 c/t/1 d/t/1 e/t/1", wantOpen)
+			})
+		})
+	}
 }

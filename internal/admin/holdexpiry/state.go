@@ -7,13 +7,11 @@ import (
 	"io/fs"
 	"net/url"
 	"os"
-	"strings"
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/userfile"
 	"github.com/scribe-ledger/scribe/internal/payments/accounts"
-	"github.com/scribe-ledger/scribe/internal/payments/transfer"
 )
 
 const stateFormat = "scribe-hold-expiry-v1"
@@ -42,10 +40,9 @@ func (k *holdKey) UnmarshalText(text []byte) (err error) {
 
 func newBookState() *bookState { return &bookState{Open: map[holdKey]time.Time{}} }
 
-// apply advances b by the next entry under the book's records prefix.
+// apply takes the next entry under the book's records prefix. An increase and a partial capture leave their hold
+// open, with its deadline.
 func (b *bookState) apply(e *client.Entry) {
-	b.After = e.Position()
-
 	record := accounts.ParseHoldRecord(e.ContentType, e.Value)
 	switch {
 	case record == nil:
@@ -53,7 +50,7 @@ func (b *bookState) apply(e *client.Entry) {
 	case record.OpensHold():
 		b.Open[holdKey{e.Key}] = e.Time.Add(time.Duration(record.TimeoutSeconds()) * time.Second)
 	case record.IsClosing():
-		delete(b.Open, holdKey{strings.TrimSuffix(e.Key, transfer.CloseSuffix)})
+		delete(b.Open, holdKey{record.HoldKey(e.Key)})
 	}
 }
 

@@ -4,15 +4,14 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"iter"
-	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/prefixset"
 	"github.com/scribe-ledger/scribe/internal/payments/journal"
-	"github.com/scribe-ledger/scribe/internal/security/position"
+	"github.com/scribe-ledger/scribe/internal/payments/transfer"
 )
 
 // Options select the books to check.
@@ -48,7 +47,7 @@ func Check(ctx context.Context, c *client.Client, o Options) (*TrialBalance, err
 				}
 			}
 		}
-		result, hasLaterEntries, err = checkPeriod(ctx, c, attempt, allowed, end)
+		result, hasLaterEntries, err = checkPeriod(ctx, c, attempt, prefixset.Of(allowed...), end)
 		return cmp.Or(err, holdErr)
 	})
 	if err != nil {
@@ -61,7 +60,7 @@ func Check(ctx context.Context, c *client.Client, o Options) (*TrialBalance, err
 // checkPeriod is one attempt of Check. It also reports whether entries of the books follow a period that
 // precedes only future times.
 func checkPeriod(
-	ctx context.Context, c *client.Client, o Options, allowed prefixSet, end periodEnd,
+	ctx context.Context, c *client.Client, o Options, allowed prefixset.Set, end periodEnd,
 ) (_ *TrialBalance, hasLaterEntries bool, _ error) {
 	result := &TrialBalance{HasRules: len(o.Accounts) == 0, IsComplete: true, EndSeq: end.size, IsSigned: len(allowed) > 0}
 	var first uint64
@@ -78,18 +77,32 @@ func checkPeriod(
 	}
 
 	result.FirstSeq = end.size
-	for _, s := range scopes {
-		k := newChecker(c, o, allowed, s, result)
-		if err := k.run(ctx, o.To); err != nil {
-			return nil, false, err
-		}
-		if end.precedesFuture && !hasLaterEntries {
-			if hasLaterEntries, err = k.hasLaterEntries(ctx); err != nil {
-				return nil, false, err
-			}
+	checkers := make([]*checker, len(scopes))
+	for i, s := range scopes {
+		checkers[i] = newChecker(c, o, allowed, s, result)
+		if err := checkers[i].open(ctx); err != nil {
+			return nil, false, fmt.Errorf("read the opening balances: %w", err)
 		}
 	}
-	slices.SortFunc(result.Accounts, func(a, b *Account) int { return strings.Compare(a.Key, b.Key) })
+
+	p := newPass(c, o, allowed, checkers, result)
+	if err := p.run(ctx, o.Period); err != nil {
+		return nil, false, fmt.Errorf("read the entries of the period: %w", err)
+	}
+
+	for _, k := range checkers {
+		if err := k.close(ctx, o.To); err != nil {
+			return nil, false, fmt.Errorf("read the closing balances: %w", err)
+		}
+	}
+	slices.SortStableFunc(result.Accounts, compareLines)
+
+	if end.precedesFuture {
+		hasLaterEntries, err = p.hasLaterEntries(ctx)
+		if err != nil {
+			return nil, false, err
+		}
+	}
 
 	// The opening balances are not checked, but transfers alone would have left their sum at 0. A book can
 	// start with any balances.
@@ -102,81 +115,109 @@ func checkPeriod(
 	return result, hasLaterEntries, nil
 }
 
-// A checker adds one scope to a trial balance.
+// count counts a finding, and reports it.
+func (b *TrialBalance) count(o Options, f Finding) {
+	f.IsAccepted = f.IsFault() && slices.Contains(o.Accepted, f.Source.Seq)
+	switch {
+	case f.IsAccepted:
+		b.Accepted++
+	case f.IsFault():
+		b.Findings++
+	case f.Kind == Unreadable:
+		b.IsComplete = false
+	}
+	o.Report(f)
+}
+
+// A checker adds one scope to a trial balance. Call open, then post for each entry of the period, then close.
 type checker struct {
 	*scope
 	reporter
-	client *client.Client
-	// readsStored indicates that the entries are read without decryption. A key with prefixes reads signed
-	// answers, which have no such form.
-	readsStored  bool
-	journal      *journal.Journal
-	replacements replacementFinder
-	holds        holdFinder
-	result       *TrialBalance
+	client  *client.Client
+	journal *journal.Journal
+	holds   openHolds
+	result  *TrialBalance
 }
 
 // newChecker returns a checker for an access key with the allowed prefixes, and reports the prefixes that
 // it cannot read.
-func newChecker(c *client.Client, o Options, allowed prefixSet, s *scope, result *TrialBalance) *checker {
-	k := &checker{scope: s, client: c, readsStored: len(allowed) == 0, result: result,
-		reporter: reporter{unreadable: make(map[string]bool)},
-		holds:    holdFinder{open: make(map[string]openHold), closed: make(map[string]bool)}}
-	isForbidden := func(prefix string) bool { return len(allowed) > 0 && !allowed.covers(prefix) }
+func newChecker(c *client.Client, o Options, allowed prefixset.Set, s *scope, result *TrialBalance) *checker {
+	k := &checker{scope: s, client: c, result: result, reporter: reporter{unreadable: make(map[string]bool)}, holds: make(openHolds)}
+	isForbidden := func(prefix string) bool { return len(allowed) > 0 && !allowed.Covers(prefix) }
 	lacksRecords := slices.ContainsFunc(s.recordPrefixes, isForbidden)
 	k.report = func(f Finding) {
 		if f.Kind == OtherChange && lacksRecords {
 			return // A forbidden record may explain it, and the result is incomplete anyway.
 		}
-		f.IsAccepted = f.IsFault() && slices.Contains(o.Accepted, f.Source.Seq)
-		if f.IsAccepted {
-			result.Accepted++
-		} else if f.IsFault() {
-			result.Findings++
-		}
-		o.Report(f)
+		result.count(o, f)
 	}
 	k.journal = journal.New(s, &k.reporter)
-	k.replacements = replacementFinder{client: c, report: k.report, replaced: make(map[string]uint64)}
 	k.accountPrefixes = k.selectReadable(s.accountPrefixes, allowed)
 	k.recordPrefixes = k.selectReadable(s.recordPrefixes, allowed)
 	return k
 }
 
-// run checks the scope's entries in a period that ends at a time, which may be zero.
-func (k *checker) run(ctx context.Context, to time.Time) error {
+// open reads the opening balances.
+func (k *checker) open(ctx context.Context) error {
+	k.result.FirstSeq = min(k.result.FirstSeq, k.firstSeq)
 	if k.earlierDrop != nil {
 		k.reportDrop(k.earlierDrop)
 	}
+	return k.readBalances(ctx, k.firstSeq, func(e *client.Entry) { k.journal.SetOpening(k.convert(e)) })
+}
 
-	setOpening := func(e *client.Entry) { k.journal.SetOpening(k.convert(e)) }
-	if err := k.readBalances(ctx, k.firstSeq, setOpening); err != nil {
-		return fmt.Errorf("read the opening balances: %w", err)
+// post takes the period's next entry of the accounts or the records.
+func (k *checker) post(e *client.Entry) {
+	entry := k.convert(e)
+	if k.precedesRules(e.Key, e.Seq) {
+		k.journal.SetOpening(entry)
+		return
 	}
-	if err := k.postEntries(ctx); err != nil {
-		return fmt.Errorf("read the entries of the period: %w", err)
+
+	k.journal.Post(entry)
+	if !k.IsRecordKey(e.Key) {
+		return
 	}
+	if entry.ChangesRules() && entry.IsDelete {
+		k.reportDrop(e)
+	}
+	if k.result.HasRules {
+		k.holds.note(entry)
+	}
+}
+
+// close checks the closing balances of a period that ends at a time, which may be zero, and adds the scope's
+// lines to the result.
+func (k *checker) close(ctx context.Context, to time.Time) error {
+	k.journal.CloseTransfer()
 	if err := k.compareClosing(ctx); err != nil {
-		return fmt.Errorf("read the closing balances: %w", err)
+		return err
 	}
 
-	result := k.result
-	if result.HasRules {
-		if err := k.findEarlierHolds(ctx); err != nil {
-			return fmt.Errorf("read the holds that were open before the period: %w", err)
-		}
+	if k.result.HasRules {
 		if now := time.Now(); to.IsZero() || to.After(now) {
 			to = now
 		}
 		k.reportOverdue(to)
+		k.reportEarlierHolds()
 	}
 
-	result.Accounts = slices.AppendSeq(result.Accounts, maps.Values(k.journal.Accounts))
-	result.FirstSeq = min(result.FirstSeq, k.firstSeq)
-	result.Transfers += k.journal.Transfers
-	result.IsComplete = result.IsComplete && len(k.unreadable) == 0 && !k.replacements.hasFailed
-	result.IsSigned = result.IsSigned || k.replacements.isSigned
+	k.result.Transfers += k.journal.Transfers
+	for _, account := range k.journal.Accounts {
+		k.addLine(account)
+	}
 	return nil
+}
+
+func (k *checker) addLine(a *journal.Account) {
+	l := &BalanceLine{Key: a.Key, Prefix: k.subtotalOf(strings.TrimSuffix(a.Key, transfer.HeldSuffix)), Unit: k.displayUnit(a.Key),
+		Opening: a.Opening, Debits: a.Debits, Credits: a.Credits, Other: a.Other, Closing: a.Closing,
+		PostedDebits: a.PostedDebits, PostedCredits: a.PostedCredits, Accounts: 1}
+	if k.result.HasRules && l.sumsHolds() {
+		l.Held.Set(&l.Closing)
+		l.Accounts, k.result.HasHolds = 0, true
+	}
+	k.result.Accounts = append(k.result.Accounts, l)
 }
 
 // convert returns an entry for the journal, and reports an account whose value is withheld. An encrypted
@@ -189,35 +230,23 @@ func (k *checker) convert(e *client.Entry) *journal.Entry {
 	return toJournalEntry(e)
 }
 
-// hasLaterEntries reports whether an entry of the accounts or the records follows the period.
-func (k *checker) hasLaterEntries(ctx context.Context) (bool, error) {
-	for _, prefix := range slices.Concat(k.accountPrefixes, k.recordPrefixes).withoutOverlaps() {
-		for _, err := range k.client.Entries(ctx, client.EntriesOptions{Prefix: prefix, From: k.result.EndSeq, Limit: 1, KeysOnly: true}) {
-			if err != nil {
-				return false, fmt.Errorf("look for entries after the period: %w", err)
-			}
-			return true, nil
-		}
-	}
-	return false, nil
-}
-
 // selectReadable returns the part of wanted that an access key with the allowed prefixes can read, and
 // reports the rest. An access key without prefixes reads everything.
-func (k *checker) selectReadable(wanted, allowed prefixSet) (readable prefixSet) {
+func (k *checker) selectReadable(wanted, allowed prefixset.Set) prefixset.Set {
+	var readable []string
 	for _, prefix := range wanted {
-		if len(allowed) == 0 || allowed.covers(prefix) {
+		if len(allowed) == 0 || allowed.Covers(prefix) {
 			readable = append(readable, prefix)
 		} else {
 			k.reportUnreadable(prefix, nil, "the access key cannot read all keys with this prefix")
 		}
 	}
 	for _, prefix := range allowed {
-		if wanted.covers(prefix) {
+		if wanted.Covers(prefix) {
 			readable = append(readable, prefix)
 		}
 	}
-	return readable.withoutOverlaps()
+	return prefixset.Of(readable...)
 }
 
 // readBalances visits the live versions of the accounts among the ledger's first size entries.
@@ -231,98 +260,17 @@ func (k *checker) readBalances(ctx context.Context, size uint64, visit func(*cli
 				return err
 			}
 			k.result.IsSigned = k.result.IsSigned || e.Proven.Signed
-			visit(e)
+			if k.IsAccountKey(e.Key) {
+				visit(e)
+			}
 		}
 	}
 	return nil
 }
 
-// A feed lists the period's entries with one prefix.
-type feed struct {
-	next func() (*client.Entry, error, bool)
-	head *client.Entry // nil at the end
-}
-
-func (f *feed) advance(endSeq uint64) (err error) {
-	f.head, err, _ = f.next()
-	if f.head != nil && f.head.Seq >= endSeq {
-		f.head = nil
-	}
-	return err
-}
-
-// visitEntries merges the entries in [from, end) of some prefixes by seq.
-func (k *checker) visitEntries(ctx context.Context, prefixes prefixSet, from, end uint64, visit func(*client.Entry) error) error {
-	// A feed whose prefix has no later entry would otherwise be proven up to the end of the ledger.
-	isBeforeEnd := func(reached string) bool {
-		at, _ := position.Parse(reached) // The client has made it.
-		return at.Size < end
-	}
-
-	var feeds []*feed
-	for _, prefix := range prefixes.withoutOverlaps() {
-		o := client.EntriesOptions{Prefix: prefix, From: from, Stored: k.readsStored, ReadAhead: true, OnSkip: isBeforeEnd}
-		next, stop := iter.Pull2(k.client.Entries(ctx, o))
-		defer stop()
-		f := &feed{next: next}
-		if err := f.advance(end); err != nil {
-			return err
-		}
-		feeds = append(feeds, f)
-	}
-
-	for {
-		var oldest *feed
-		for _, f := range feeds {
-			if f.head != nil && (oldest == nil || f.head.Seq < oldest.head.Seq) {
-				oldest = f
-			}
-		}
-		if oldest == nil {
-			return nil
-		}
-
-		k.result.IsSigned = k.result.IsSigned || oldest.head.Proven.Signed
-		if err := visit(oldest.head); err != nil {
-			return err
-		}
-		if err := oldest.advance(end); err != nil {
-			return err
-		}
-	}
-}
-
 func (k *checker) reportDrop(e *client.Entry) {
 	k.report(Finding{Kind: Dropped, Key: e.Key, Source: sourceOf(e),
 		Problem: "the book was dropped, so no rules held from there on; check the periods before and after it separately"})
-}
-
-// postEntries posts the entries of the period.
-func (k *checker) postEntries(ctx context.Context) error {
-	err := k.visitEntries(ctx, slices.Concat(k.accountPrefixes, k.recordPrefixes), k.firstSeq, k.result.EndSeq, func(e *client.Entry) error {
-		entry := k.convert(e)
-		if k.precedesRules(e.Key, e.Seq) {
-			k.journal.SetOpening(entry)
-			return nil
-		}
-
-		k.journal.Post(entry)
-		if !k.IsRecordKey(e.Key) {
-			return nil
-		}
-		if entry.ChangesRules() && entry.IsDelete {
-			k.reportDrop(e)
-		}
-		if k.result.HasRules {
-			k.holds.note(entry)
-		}
-		return k.replacements.note(ctx, e)
-	})
-	if err != nil {
-		return err
-	}
-	k.journal.CloseTransfer()
-	return k.replacements.flush(ctx)
 }
 
 // compareClosing checks that the computed balances are those that a read at the period's end gives. Only

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/payments/journal"
 	"github.com/scribe-ledger/scribe/internal/test/nodetest"
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
 )
@@ -27,7 +28,7 @@ func TestClosingBalancesMustFollowFromTheChanges(t *testing.T) {
 		k := newChecker(c, Options{}, nil, &scope{accountPrefixes: []string{"acct/"}}, new(TrialBalance))
 		k.result.EndSeq = receipt.Seq + 1
 		for key, sum := range tt.sums {
-			k.journal.Accounts[key] = &Account{Key: key}
+			k.journal.Accounts[key] = &journal.Account{Key: key}
 			k.journal.Accounts[key].Closing.SetInt64(sum)
 		}
 

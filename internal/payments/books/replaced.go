@@ -14,7 +14,8 @@ import (
 
 // Only its record keeps an id from paying twice. A set of all ids would grow with the transfers, and miss
 // the records of earlier periods. The changes under the records' prefixes are therefore taken in pages, and
-// one read of the state before each page shows which of its keys had a record.
+// one read of the state before each page shows which of its keys had a record. A pass from the ledger's
+// first entry needs that read only for the keys that it may have seen before.
 
 const (
 	// maxPageChanges is the number of keys that one request can read.
@@ -28,6 +29,7 @@ type recordChange struct {
 	key                string
 	source             Source
 	isDelete, isRecord bool
+	isFirst            bool // its key certainly has no earlier version
 }
 
 // A replacementFinder reports the records that a period has deleted or overwritten, and its second
@@ -36,6 +38,8 @@ type replacementFinder struct {
 	client *client.Client
 	report func(Finding)
 
+	// seen has the keys of all earlier entries under the records' prefixes. It is nil if those were not read.
+	seen *keyFilter
 	page []recordChange
 	// replaced has the seq of each key's last replaced record. The second payment is a finding of its own,
 	// or accepting a deletion would also accept every payment that the deletion later allows.
@@ -49,8 +53,9 @@ func (f *replacementFinder) note(ctx context.Context, e *client.Entry) error {
 	if strings.HasSuffix(e.Key, transfer.DataSuffix) {
 		return nil // It cannot be a record's key, and reading it could need the key store.
 	}
+	mayBeRepeated := f.seen.add(e.Key)
 	f.page = append(f.page, recordChange{key: e.Key, source: *sourceOf(e), isDelete: e.Op == client.OpDelete,
-		isRecord: transfer.HasRecordType(e.ContentType, e.SubjectID)})
+		isRecord: transfer.HasRecordType(e.ContentType, e.SubjectID), isFirst: !mayBeRepeated})
 	if len(f.page) < maxPageChanges {
 		return nil
 	}
@@ -104,13 +109,16 @@ func (c *recordChange) describeReplacing(recordSeq uint64) Finding {
 
 // readRecordsBefore adds the records that the keys of a page had before its first change.
 func (f *replacementFinder) readRecordsBefore(ctx context.Context, page []recordChange, records map[string]uint64) error {
-	size := page[0].source.Seq
-	if size == 0 {
-		return nil
-	}
 	distinct := make(map[string]bool)
 	for _, change := range page {
-		distinct[change.key] = true
+		if !change.isFirst {
+			distinct[change.key] = true
+		}
+	}
+
+	size := page[0].source.Seq
+	if size == 0 || len(distinct) == 0 {
+		return nil
 	}
 	return f.readRecords(ctx, slices.Sorted(maps.Keys(distinct)), size, records)
 }

@@ -1,6 +1,7 @@
 package books
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,37 +10,27 @@ import (
 
 	"github.com/scribe-ledger/scribe/client"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/base/prefixset"
 	"github.com/scribe-ledger/scribe/internal/payments/accounts"
+	"github.com/scribe-ledger/scribe/internal/payments/transfer"
 )
 
 // ErrNoRules indicates that Check was given no accounts, and has found no book.
 var ErrNoRules = errors.New("no book has account rules in the period")
 
-// A prefixSet selects the keys that start with any of its prefixes.
-type prefixSet []string
-
-func (s prefixSet) covers(key string) bool {
-	return slices.ContainsFunc(s, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
-}
-
-// withoutOverlaps returns a set that covers the same keys, each with only one prefix.
-func (s prefixSet) withoutOverlaps() (distinct prefixSet) {
-	for _, prefix := range slices.Sorted(slices.Values(s)) {
-		if !distinct.covers(prefix) {
-			distinct = append(distinct, prefix)
-		}
-	}
-	return distinct
-}
-
 // A scope is the keys of one book, or those that the user has named, from a seq on.
 type scope struct {
-	accountPrefixes, recordPrefixes prefixSet
+	accountPrefixes, recordPrefixes prefixset.Set
 	firstSeq                        uint64
 	// versions has the rules that were in force in the period, newest first. It is empty for named keys.
 	versions []ruleVersion
 	// earlierDrop is an entry of the period that has dropped the book before those rules, or nil.
 	earlierDrop *client.Entry
+	// newest is the book's last version before any drop, even if it follows the period. Its scales and prefixes
+	// shape the report. It is nil for named keys.
+	newest *accounts.Book
+	// subtotalPrefixes has the prefixes of the accounts as they were stated, so they can overlap.
+	subtotalPrefixes []string
 }
 
 type ruleVersion struct {
@@ -47,9 +38,34 @@ type ruleVersion struct {
 	book *accounts.Book
 }
 
-func (s *scope) IsAccountKey(key string) bool { return s.accountPrefixes.covers(key) }
+func (s *scope) IsAccountKey(key string) bool {
+	// Named accounts can include the records, where the tally of a hold is a balance without any money.
+	isTally := strings.HasSuffix(key, transfer.TallySuffix) && s.IsRecordKey(key)
+	return s.accountPrefixes.Covers(key) && !isTally
+}
 
-func (s *scope) IsRecordKey(key string) bool { return s.recordPrefixes.covers(key) }
+func (s *scope) IsRecordKey(key string) bool { return s.recordPrefixes.Covers(key) }
+
+func (s *scope) allPrefixes() []string { return slices.Concat(s.accountPrefixes, s.recordPrefixes) }
+
+// displayUnit returns the unit of an account with its scale.
+func (s *scope) displayUnit(key string) Unit {
+	unit := Unit{Name: s.UnitOf(key)}
+	if s.newest != nil {
+		unit.Scale, unit.HasScale = s.newest.ScaleOf(unit.Name)
+	}
+	return unit
+}
+
+// subtotalOf returns the longest stated prefix of an account.
+func (s *scope) subtotalOf(key string) (longest string) {
+	for _, prefix := range s.subtotalPrefixes {
+		if len(prefix) > len(longest) && strings.HasPrefix(key, prefix) {
+			longest = prefix
+		}
+	}
+	return longest
+}
 
 // UnitOf uses the newest rules, because only a drop can change an account's unit.
 func (s *scope) UnitOf(key string) string {
@@ -69,7 +85,8 @@ func (s *scope) precedesRules(key string, seq uint64) bool {
 // findScopes returns the scopes that o selects among the entries [first, end).
 func findScopes(ctx context.Context, c *client.Client, o Options, first, end uint64) (scopes []*scope, _ error) {
 	if len(o.Accounts) > 0 {
-		return []*scope{{accountPrefixes: o.Accounts, recordPrefixes: o.Records, firstSeq: first}}, nil
+		return []*scope{{accountPrefixes: prefixset.Of(o.Accounts...), recordPrefixes: prefixset.Of(o.Records...),
+			subtotalPrefixes: o.Accounts, firstSeq: first}}, nil
 	}
 
 	prefixes := slices.Clone(o.Records)
@@ -106,8 +123,8 @@ func findScopes(ctx context.Context, c *client.Client, o Options, first, end uin
 // readScope returns the scope of a book, or nil if the book has no rules among the entries [first, end). It
 // starts no earlier than the rules, because the balances that they found are the opening state.
 func readScope(ctx context.Context, c *client.Client, records string, first, end uint64) (*scope, error) {
-	s := &scope{recordPrefixes: prefixSet{records}}
-	for e, err := range c.History(ctx, records+accounts.RulesSuffix, client.HistoryOptions{Before: &end, Values: true}) {
+	s := &scope{recordPrefixes: prefixset.Of(records)}
+	for e, err := range c.History(ctx, records+accounts.RulesSuffix, client.HistoryOptions{Values: true}) {
 		if client.IsCode(err, client.CodeKeyNotFound) {
 			break
 		}
@@ -125,13 +142,11 @@ func readScope(ctx context.Context, c *client.Client, records string, first, end
 		}
 
 		if e.Op == client.OpPut {
-			book, err := accounts.Parse(e.Value)
-			if err != nil {
+			if err := s.addVersion(e, first, end); err != nil {
 				return nil, err
 			}
-			s.versions = append(s.versions, ruleVersion{e.Seq, book})
-			s.accountPrefixes = append(s.accountPrefixes, book.Prefixes()...)
-			s.firstSeq = max(e.Seq, first)
+		} else if len(s.versions) == 0 {
+			s.newest = nil // It is that of a later book.
 		}
 		if e.Seq < first {
 			break
@@ -140,5 +155,24 @@ func readScope(ctx context.Context, c *client.Client, records string, first, end
 	if len(s.versions) == 0 {
 		return nil, nil
 	}
+
+	for _, line := range s.newest.Lines {
+		s.subtotalPrefixes = append(s.subtotalPrefixes, line.Prefix)
+	}
 	return s, nil
+}
+
+// addVersion takes the next older rules of a book, for a period with the entries [first, end).
+func (s *scope) addVersion(e *client.Entry, first, end uint64) error {
+	book, err := accounts.Parse(e.Value)
+	if err != nil {
+		return err
+	}
+	s.newest = cmp.Or(s.newest, book)
+	if e.Seq < end {
+		s.versions = append(s.versions, ruleVersion{e.Seq, book})
+		s.accountPrefixes = prefixset.Of(slices.Concat(s.accountPrefixes, book.Prefixes())...)
+		s.firstSeq = max(e.Seq, first)
+	}
+	return nil
 }

@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math/big"
@@ -12,15 +13,19 @@ import (
 	"github.com/scribe-ledger/scribe/internal/payments/transfer"
 )
 
-// An Account is one line of a trial balance.
+// An Account has the sums of one key.
 type Account struct {
 	Key              string
 	Unit             string // "" without rules
 	Opening, Closing big.Int
 	Debits, Credits  big.Int // the sums of the counted transfers' negative and positive adds
 	Other            big.Int // the sum of all other changes
+	// PostedDebits and PostedCredits sum the counted transfers' negative and positive posted amounts. The
+	// posted amount of a transfer is the sum of its adds to the account, and to the key that sums its holds.
+	PostedDebits, PostedCredits big.Int
 
-	state accountState // after the key's newest version so far
+	state   accountState // after the key's newest version so far
+	posting big.Int      // the posted amount of the transfer that is being counted
 }
 
 // A Scope selects the keys of a Journal.
@@ -162,17 +167,41 @@ func (j *Journal) CloseTransfer() {
 	}
 
 	j.Transfers++
-	for _, c := range t.changes {
-		sum := &c.account.Credits
-		if c.amount.Sign() < 0 {
-			sum = &c.account.Debits
-		}
-		sum.Add(sum, c.amount)
-	}
+	j.addTurnover(t.changes)
 	for _, add := range t.adds {
 		if !j.scope.IsAccountKey(add.Key) {
 			j.observer.OutsideAccount(t.record, add.Key)
 		}
+	}
+}
+
+// addTurnover adds the changes of a counted transfer to the debits and credits of their accounts.
+func (j *Journal) addTurnover(changes []change) {
+	for _, c := range changes {
+		addBySign(&c.account.Debits, &c.account.Credits, c.amount)
+		owner := j.ownerOf(c.account)
+		owner.posting.Add(&owner.posting, c.amount)
+	}
+	for _, c := range changes {
+		owner := j.ownerOf(c.account)
+		addBySign(&owner.PostedDebits, &owner.PostedCredits, &owner.posting)
+		owner.posting.SetInt64(0)
+	}
+}
+
+// ownerOf returns the account whose holds a sums, or else a itself.
+func (j *Journal) ownerOf(a *Account) *Account {
+	if key, sumsHolds := strings.CutSuffix(a.Key, transfer.HeldSuffix); sumsHolds {
+		return cmp.Or(j.Accounts[key], a)
+	}
+	return a
+}
+
+func addBySign(debits, credits, amount *big.Int) {
+	if amount.Sign() < 0 {
+		debits.Add(debits, amount)
+	} else {
+		credits.Add(credits, amount)
 	}
 }
 

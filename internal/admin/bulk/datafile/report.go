@@ -5,6 +5,7 @@ import (
 	"math/big"
 
 	"github.com/scribe-ledger/scribe/internal/admin/bulk/xlsx"
+	"github.com/scribe-ledger/scribe/internal/payments/integer"
 )
 
 // reportColumnWidth fits a number of 15 digits with its sign and its decimal mark.
@@ -44,8 +45,7 @@ func (c Cell) toSheetCell() xlsx.Cell {
 	if c.amount == nil {
 		return xlsx.Cell{Text: c.text}
 	}
-	divisor := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(c.scale)), nil)
-	return xlsx.Cell{Text: new(big.Rat).SetFrac(c.amount, divisor).FloatString(c.scale), IsDecimal: true}
+	return xlsx.Cell{Text: integer.FormatScaled(c.amount, c.scale), IsDecimal: true}
 }
 
 // WriteTable writes the rows that fill adds as CSV, TSV or a workbook, with formulas escaped as in an export.
