@@ -35,7 +35,7 @@ func newCardBook(t *testing.T) *marketplace {
 }
 
 func (m *marketplace) capturePart(key, step string, amount int64) {
-	_, err := m.c.Capture(m.t.Context(), client.Transfer{Key: key, Hold: &client.TransferHold{Step: step},
+	_, err := m.c.Capture(m.t.Context(), client.Transfer{Key: key, Hold: &client.HoldStep{Step: step},
 		Adds: []client.TransferAdd{{Key: "w/shop/eur", Amount: big.NewInt(amount)}}})
 	testkit.NoError(m.t, err)
 }
@@ -90,7 +90,8 @@ func TestTrialBalanceKeepsScalesApart(t *testing.T) {
 	past := " --to-time " + m.now()
 	m.rules.Accounts[0].Scale = new(2)
 	m.setRules()
-	m.check("books"+past, exitOK, "10.00 -0.30 1.00 0.00 10.70 10.55 0.15 EUR w/ann/eur", "its hold of 0.15 EUR on")
+	m.check("books"+past, exitOK, "10.00 -0.30 1.00 0.00 10.70 10.55 0.15 EUR w/ann/eur")
+	m.check("books", exitOK, "its hold of 0.15 EUR on")
 
 	m.rules = client.AccountRules{Records: "fx/t/", Accounts: []client.AccountLine{{Prefix: "fx/a/", Unit: "EUR", Scale: new(4)}}}
 	m.setRules()

@@ -168,7 +168,7 @@ func TestHoldStaysOpenAfterItsSteps(t *testing.T) {
 		b.reserve("t/1", time.Second)
 		_, err := b.c.Increase(t.Context(), "t/1", "more", big.NewInt(2))
 		testkit.NoError(t, err)
-		_, err = b.c.Capture(t.Context(), client.Transfer{Key: "t/1", Hold: &client.TransferHold{Step: "part"},
+		_, err = b.c.Capture(t.Context(), client.Transfer{Key: "t/1", Hold: &client.HoldStep{Step: "part"},
 			Adds: []client.TransferAdd{{Key: "w/shop", Amount: big.NewInt(3)}}})
 		testkit.NoError(t, err)
 		b.run("", 1)

@@ -80,20 +80,23 @@ func checkPeriod(
 	checkers := make([]*checker, len(scopes))
 	for i, s := range scopes {
 		checkers[i] = newChecker(c, o, allowed, s, result)
-		if err := checkers[i].open(ctx); err != nil {
-			return nil, false, fmt.Errorf("read the opening balances: %w", err)
-		}
+		result.FirstSeq = min(result.FirstSeq, s.firstSeq)
 	}
 
 	p := newPass(c, o, allowed, checkers, result)
+	if err := p.readOpening(ctx, checkers); err != nil {
+		return nil, false, fmt.Errorf("read the opening balances: %w", err)
+	}
 	if err := p.run(ctx, o.Period); err != nil {
 		return nil, false, fmt.Errorf("read the entries of the period: %w", err)
 	}
 
 	for _, k := range checkers {
-		if err := k.close(ctx, o.To); err != nil {
+		k.journal.CloseTransfer()
+		if err := p.compareClosing(ctx, k); err != nil {
 			return nil, false, fmt.Errorf("read the closing balances: %w", err)
 		}
+		k.finish(o.To)
 	}
 	slices.SortStableFunc(result.Accounts, compareLines)
 
@@ -129,7 +132,7 @@ func (b *TrialBalance) count(o Options, f Finding) {
 	o.Report(f)
 }
 
-// A checker adds one scope to a trial balance. Call open, then post for each entry of the period, then close.
+// A checker adds one scope to a trial balance.
 type checker struct {
 	*scope
 	reporter
@@ -140,7 +143,7 @@ type checker struct {
 }
 
 // newChecker returns a checker for an access key with the allowed prefixes, and reports the prefixes that
-// it cannot read.
+// it cannot read, and a drop before the scope's rules.
 func newChecker(c *client.Client, o Options, allowed prefixset.Set, s *scope, result *TrialBalance) *checker {
 	k := &checker{scope: s, client: c, result: result, reporter: reporter{unreadable: make(map[string]bool)}, holds: make(openHolds)}
 	isForbidden := func(prefix string) bool { return len(allowed) > 0 && !allowed.Covers(prefix) }
@@ -154,16 +157,19 @@ func newChecker(c *client.Client, o Options, allowed prefixset.Set, s *scope, re
 	k.journal = journal.New(s, &k.reporter)
 	k.accountPrefixes = k.selectReadable(s.accountPrefixes, allowed)
 	k.recordPrefixes = k.selectReadable(s.recordPrefixes, allowed)
+	if s.earlierDrop != nil {
+		k.reportDrop(s.earlierDrop)
+	}
 	return k
 }
 
-// open reads the opening balances.
-func (k *checker) open(ctx context.Context) error {
-	k.result.FirstSeq = min(k.result.FirstSeq, k.firstSeq)
-	if k.earlierDrop != nil {
-		k.reportDrop(k.earlierDrop)
+// setOpening takes a version of an account that precedes the period.
+func (k *checker) setOpening(e *client.Entry) {
+	entry := k.convert(e)
+	k.journal.SetOpening(entry)
+	if _, isInteger := entry.Balance(); !isInteger {
+		delete(k.journal.Accounts, e.Key) // An account that has ended before the period has no line.
 	}
-	return k.readBalances(ctx, k.firstSeq, func(e *client.Entry) { k.journal.SetOpening(k.convert(e)) })
 }
 
 // post takes the period's next entry of the accounts or the records.
@@ -186,14 +192,8 @@ func (k *checker) post(e *client.Entry) {
 	}
 }
 
-// close checks the closing balances of a period that ends at a time, which may be zero, and adds the scope's
-// lines to the result.
-func (k *checker) close(ctx context.Context, to time.Time) error {
-	k.journal.CloseTransfer()
-	if err := k.compareClosing(ctx); err != nil {
-		return err
-	}
-
+// finish adds the scope's lines to the result, for a period that ends at a time, which may be zero.
+func (k *checker) finish(to time.Time) {
 	if k.result.HasRules {
 		if now := time.Now(); to.IsZero() || to.After(now) {
 			to = now
@@ -206,7 +206,6 @@ func (k *checker) close(ctx context.Context, to time.Time) error {
 	for _, account := range k.journal.Accounts {
 		k.addLine(account)
 	}
-	return nil
 }
 
 func (k *checker) addLine(a *journal.Account) {

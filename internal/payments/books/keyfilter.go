@@ -1,6 +1,9 @@
 package books
 
-import "hash/maphash"
+import (
+	"hash/maphash"
+	"iter"
+)
 
 const (
 	filterBitsPerEntry = 16
@@ -9,7 +12,7 @@ const (
 	filterProbes  = 4
 )
 
-// A keyFilter is a Bloom filter. The nil filter may have every key.
+// A keyFilter is a Bloom filter.
 type keyFilter struct {
 	seed  maphash.Seed
 	words []uint64
@@ -20,19 +23,31 @@ func newKeyFilter(entries uint64) *keyFilter {
 	return &keyFilter{seed: maphash.MakeSeed(), words: make([]uint64, min(entries*filterBitsPerEntry, maxFilterBits)/64+1)}
 }
 
-// add adds a key, and reports whether the filter may have had it.
-func (f *keyFilter) add(key string) (mayHaveHad bool) {
-	if f == nil {
-		return true
+// probes iterates over the bits of a key, as a word and a mask.
+func (f *keyFilter) probes(key string) iter.Seq2[*uint64, uint64] {
+	return func(yield func(*uint64, uint64) bool) {
+		hash := maphash.String(f.seed, key)
+		for i := range uint64(filterProbes) {
+			bit := (hash&0xffffffff + i*(hash>>32)) % uint64(64*len(f.words))
+			if !yield(&f.words[bit/64], 1<<(bit%64)) {
+				return
+			}
+		}
 	}
+}
 
-	mayHaveHad = true
-	hash := maphash.String(f.seed, key)
-	for i := range uint64(filterProbes) {
-		bit := (hash&0xffffffff + i*(hash>>32)) % uint64(64*len(f.words))
-		word, mask := &f.words[bit/64], uint64(1)<<(bit%64)
-		mayHaveHad = mayHaveHad && *word&mask != 0
+func (f *keyFilter) add(key string) {
+	for word, mask := range f.probes(key) {
 		*word |= mask
 	}
-	return mayHaveHad
+}
+
+// lacks reports whether key was certainly never added.
+func (f *keyFilter) lacks(key string) bool {
+	for word, mask := range f.probes(key) {
+		if *word&mask == 0 {
+			return true
+		}
+	}
+	return false
 }

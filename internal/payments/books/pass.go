@@ -20,7 +20,9 @@ type pass struct {
 	// readsStored indicates that the entries are read without decryption. A key with prefixes reads signed
 	// answers, which have no such form.
 	readsStored bool
-	prefixes    prefixset.Set
+	// replaysOpening indicates that the opening balances come from the entries before the period.
+	replaysOpening bool
+	prefixes       prefixset.Set
 	// checkers has those with keys under each of the prefixes. A dropped book can share keys with another.
 	checkers     [][]*checker
 	replacements replacementFinder
@@ -45,13 +47,45 @@ func newPass(c *client.Client, o Options, allowed prefixset.Set, checkers []*che
 	return p
 }
 
+// readOpening reads the opening balances, or leaves them to run.
+func (p *pass) readOpening(ctx context.Context, checkers []*checker) error {
+	for _, k := range checkers {
+		err := k.readBalances(ctx, k.firstSeq, k.setOpening)
+		if p.lacksSegmentProofs(err) {
+			p.replaysOpening = true
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// compareClosing checks the closing balances of a scope.
+func (p *pass) compareClosing(ctx context.Context, k *checker) error {
+	err := k.compareClosing(ctx)
+	if p.lacksSegmentProofs(err) && !p.result.IsSigned {
+		return nil // Only a signed answer can make them differ.
+	}
+	return err
+}
+
+// lacksSegmentProofs reports whether err can mean that the server cannot prove a range, although it can prove the
+// entries. A proof from a segment needs a later entry that records the segment's tree. An archive lacks that
+// entry if it has only one segment, or has not advanced since a compaction.
+func (p *pass) lacksSegmentProofs(err error) bool {
+	return p.readsStored && client.IsCode(err, client.CodeNotReady) && !client.Refused(err)
+}
+
 // run posts the entries of the period.
 func (p *pass) run(ctx context.Context, period Period) error {
 	from, end := p.result.FirstSeq, p.result.EndSeq
 
 	// A check of all time starts at the oldest rules. If few entries precede those, reading them costs less
 	// than proving for each record that its key is new.
-	if period.From.IsZero() && from <= (end-from)/4 {
+	startsEarly := period.From.IsZero() && from <= (end-from)/4
+	if startsEarly || p.replaysOpening {
 		from = 0
 		p.replacements.seen = newKeyFilter(end)
 	}
@@ -75,11 +109,14 @@ func (p *pass) post(ctx context.Context, e *client.Entry) error {
 	var isRecordKey, isInPeriod bool
 	i, _ := p.prefixes.Find(e.Key)
 	for _, k := range p.checkers[i] {
-		isOwnRecord := k.IsRecordKey(e.Key)
+		isOwnRecord, isOwnAccount := k.IsRecordKey(e.Key), k.IsAccountKey(e.Key)
 		isRecordKey = isRecordKey || isOwnRecord
-		if e.Seq >= k.firstSeq && (isOwnRecord || k.IsAccountKey(e.Key)) {
+		switch {
+		case e.Seq >= k.firstSeq && (isOwnRecord || isOwnAccount):
 			k.post(e)
 			isInPeriod = isInPeriod || isOwnRecord
+		case isOwnAccount && p.replaysOpening:
+			k.setOpening(e)
 		}
 	}
 
@@ -87,7 +124,7 @@ func (p *pass) post(ctx context.Context, e *client.Entry) error {
 		return p.replacements.note(ctx, e)
 	}
 	if isRecordKey {
-		p.replacements.seen.add(e.Key)
+		p.replacements.remember(e)
 	}
 	return nil
 }

@@ -15,7 +15,7 @@ import (
 // Only its record keeps an id from paying twice. A set of all ids would grow with the transfers, and miss
 // the records of earlier periods. The changes under the records' prefixes are therefore taken in pages, and
 // one read of the state before each page shows which of its keys had a record. A pass from the ledger's
-// first entry needs that read only for the keys that it may have seen before.
+// first entry needs that read only for the keys under which it may have seen a record.
 
 const (
 	// maxPageChanges is the number of keys that one request can read.
@@ -29,7 +29,7 @@ type recordChange struct {
 	key                string
 	source             Source
 	isDelete, isRecord bool
-	isFirst            bool // its key certainly has no earlier version
+	isFirst            bool // its key certainly has had no record
 }
 
 // A replacementFinder reports the records that a period has deleted or overwritten, and its second
@@ -38,7 +38,7 @@ type replacementFinder struct {
 	client *client.Client
 	report func(Finding)
 
-	// seen has the keys of all earlier entries under the records' prefixes. It is nil if those were not read.
+	// seen has the keys of all earlier records. It is nil unless the pass has started at the first entry.
 	seen *keyFilter
 	page []recordChange
 	// replaced has the seq of each key's last replaced record. The second payment is a finding of its own,
@@ -53,13 +53,21 @@ func (f *replacementFinder) note(ctx context.Context, e *client.Entry) error {
 	if strings.HasSuffix(e.Key, transfer.DataSuffix) {
 		return nil // It cannot be a record's key, and reading it could need the key store.
 	}
-	mayBeRepeated := f.seen.add(e.Key)
+	isFirst := f.seen != nil && f.seen.lacks(e.Key)
+	f.remember(e)
 	f.page = append(f.page, recordChange{key: e.Key, source: *sourceOf(e), isDelete: e.Op == client.OpDelete,
-		isRecord: transfer.HasRecordType(e.ContentType, e.SubjectID), isFirst: !mayBeRepeated})
+		isRecord: transfer.HasRecordType(e.ContentType, e.SubjectID), isFirst: isFirst})
 	if len(f.page) < maxPageChanges {
 		return nil
 	}
 	return f.flush(ctx)
+}
+
+// remember takes an entry under the records' prefixes, which may precede the period.
+func (f *replacementFinder) remember(e *client.Entry) {
+	if f.seen != nil && transfer.HasRecordType(e.ContentType, e.SubjectID) {
+		f.seen.add(e.Key)
+	}
 }
 
 // flush reports the changes of the page that replace a record.
