@@ -25,4 +25,7 @@
 //
 // -transfers N instead builds two directories with the same N transfers between 10,000 accounts, one of
 // them under account rules. It alternates their audits, each in its own process and without a state.
+//
+// -reports BIN instead fills nodes with 20,000 and 200,000 transfers in one book, and with 15 and 150 books. It
+// measures the bytes and the CPU time of scribe books, scribe holds expire and scribe audit on each.
 package main

@@ -1,15 +1,9 @@
 package main
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
-	"io"
-	"net/http"
-	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -74,15 +68,7 @@ func measureIncremental(ctx context.Context, bin string, entries int) error {
 // measureAudit runs scribe audit, and prints what it and the node have read.
 func measureAudit(ctx context.Context, name, bin, dir string, node *localnode.Process) error {
 	var received atomic.Int64
-	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: node.Address})
-	proxy.ModifyResponse = func(r *http.Response) error {
-		body, err := io.ReadAll(r.Body)
-		received.Add(int64(len(body)))
-		defer r.Body.Close()
-		r.Body = io.NopCloser(bytes.NewReader(body))
-		return err
-	}
-	server := httptest.NewServer(proxy)
+	server := startCountingProxy(node, &received)
 	defer server.Close()
 	megabytes := func(metric string) float64 {
 		text, _ := node.Get("/metrics/prometheus") // The audit fails too.

@@ -41,6 +41,7 @@ func main() {
 	faults := flag.Bool("faults", false, "afterwards, inject 20 faults into a copy and check that an audit finds each one")
 	hasher := flag.Bool("hasher", false, "make the baseline hash with merkle.Hasher, like the audit, instead of sha256.Sum256")
 	bin := flag.String("incremental", "", "instead, measure audits through a node, with the programs in this `directory`")
+	reportsBin := flag.String("reports", "", "instead, measure how the cost of reports grows, with the programs in this `directory`")
 	transfers := flag.Int("transfers", 0, "instead, measure the cost of account rules for this many transfers")
 	child := flag.String("child", "", "for the program itself")
 	flag.Parse()
@@ -49,6 +50,8 @@ func main() {
 		err = measure.Answer(*child, os.Stdout, runOnce)
 	} else if *bin != "" {
 		err = measureIncremental(context.Background(), *bin, int(*entries))
+	} else if *reportsBin != "" {
+		err = measureReports(context.Background(), *reportsBin, *dir, max(*rounds, 1))
 	} else if *transfers > 0 {
 		err = measureRules(*transfers, max(*rounds, 1), *profile)
 	} else {
