@@ -52,13 +52,6 @@ func (t *tableFlags) resolve(isJSON bool) error {
 
 func (t *tableFlags) isTable() bool { return t.file.Format != "" }
 
-// write is like writeCells for rows of text.
-func (t *tableFlags) write(out *printer, fill func(addRow func(cells []string) error) error) error {
-	return t.writeCells(out, func(addRow func([]datafile.Cell) error) error {
-		return fill(func(texts []string) error { return addRow(datafile.TextCells(texts...)) })
-	})
-}
-
 // writeCells writes the rows that fill adds, the first of which is the header.
 func (t *tableFlags) writeCells(out *printer, fill func(addRow func([]datafile.Cell) error) error) error {
 	content := func(w io.Writer) error { return datafile.WriteTable(w, t.file, fill) }
