@@ -35,8 +35,8 @@ var unverifiedMethods = map[string]string{
 	"returns the server's claim, as its documentation says": `AwaitIndex Books CheckKeyName ConsistencyProof CountPlaintext
 		DescribeSubject Document FetchBundle FetchKeyChanges FetchProof FetchVerifiers FindErasedPuts FindErasedSubjects
 		FindNamesakes FindWriterPrefixes Health HeldSubjects Indexes Keys ListKeys Members Outcome Ping PlaintextVersions
-		Retentions SearchPlaintext Status Subjects Tenant Tenants TierStatus Uncovered`,
-	"sends another action or state than a covered method, and is verified like it":                    `CloseAccount ExpireHold ReopenAccount`,
+		Retentions SearchPlaintext Status Subjects Tenant Tenants TierStatus Uncovered Unit`,
+	"sends another action or state than a covered method, and is verified like it":                    `CloseAccount ExpireHold Increase ReopenAccount`,
 	"derives its result from the reads of Statement, and package httpapi tests it against false ones": `OpenHolds PostedStatement`,
 	"is proven, but only Go has it, and package e2e/forward tests it against a false claim":           `ReservedPrefix`,
 	"is an operator's request, whose response has no proof": `AddIndex AddKey BackUpKeyStore CloseTenant

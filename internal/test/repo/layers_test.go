@@ -112,7 +112,7 @@ var layers = []map[string]string{
 		"internal/security/verify":  "access erasure evidence index merkle sign stateproof system tlog",
 	},
 	{
-		"client":                      "access backoff certs checklist cosig dial erasure evidence httppool humanize index integer jsonfilter listwire merkle percent plaintext position release reload route sign stateproof system terms threshold tlog transfer trust userfile verify",
+		"client":                      "access accounts backoff certs checklist cosig dial erasure evidence httppool humanize index integer jsonfilter listwire merkle percent plaintext position release reload route sign stateproof system terms threshold tlog transfer trust userfile verify",
 		"internal/storage/thintail":   "merkle segfile sstable vfs wire",
 		"internal/storage/keyfilter":  "merkle stateproof tlog",
 		"internal/cluster/clock":      "merkle sign wire",
@@ -154,7 +154,7 @@ var layers = []map[string]string{
 	{
 		"internal/admin/history":        "access client command erasure sign system",
 		"internal/cluster/keystore":     "checklist condition erasure keybackup ledger membership nodeapi objstore ownership raft stepwise subject vfs",
-		"internal/cluster/transferplan": "accounts command erasure integer ledger nodeapi subject tlog transfer writeplan",
+		"internal/cluster/transferplan": "accounts command erasure integer ledger nodeapi subject terms tlog transfer writeplan",
 		"internal/cluster/regions":      "humanize membership nodeapi raft transport wire",
 	},
 	{
@@ -166,7 +166,7 @@ var layers = []map[string]string{
 		"internal/server/privacy": "access erasure feed humanize index ledger retention subject threshold tlog",
 	},
 	{
-		"httpapi": `access accounts admission bookplan checklist clock command condition cosig diag erasure evidence failover feed httpserver jsonenc jsonfilter keyprefix listwire logflow
+		"httpapi": `access accounts admission bookplan checklist clock command condition cosig diag erasure evidence failover feed httpserver humanize jsonenc jsonfilter keyprefix listwire logflow
 			identity index integer ledger manifest merkle metricset nodeapi objstore percent position privacy prove quota readlog request retention runbook sign stateproof subject system terms threshold timeline tlog transfer transferplan trust vfs`,
 		"internal/admin/audit": `access accounts archive command erasure identity index integer journal manifest merkle objstore
 			plaintext segfile sign sstable stateproof system tlog transfer trust userfile vfs wire`,

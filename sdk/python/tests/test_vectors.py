@@ -51,7 +51,8 @@ TIMES = TESTDATA / "times.json"
 PATHS = TESTDATA / "paths.json"
 OUTCOMES = TESTDATA / "outcomes.json"  # see test_attempts.py
 PROVEN_WRITES = TESTDATA / "proven_writes.json"  # see test_proven_writes.py
-HOLDS = TESTDATA / "holds.json"  # see test_holds.py
+HOLDS, SWEEPS = TESTDATA / "holds.json", TESTDATA / "sweeps.json"  # see test_holds.py
+POSTED = TESTDATA / "posted.json"  # see test_posted.py
 DECLINES, TERMS = TESTDATA / "declines.json", TESTDATA / "terms.json"  # see test_accounts.py
 IDEMPOTENCY_KEYS = TESTDATA / "idempotency_keys.json"  # see test_idempotency_keys.py
 
@@ -318,7 +319,7 @@ VECTORS = [
     for path in sorted(TESTDATA.glob("*.json"))
     if path not in (SPANS, HINTS, CURSORS, PROOF_CHOICES, REREAD, TRANSFERS, AMOUNTS, TIMES, PATHS)
     and path not in (IDEMPOTENCY_KEYS, EVIDENCE_PAGES, ANCHORS, STATEMENT_TRANSFERS, STATE_FILES)
-    and path not in (OUTCOMES, PROVEN_WRITES, HOLDS, DECLINES, TERMS)
+    and path not in (OUTCOMES, PROVEN_WRITES, HOLDS, SWEEPS, POSTED, DECLINES, TERMS)
     for vector in json.loads(path.read_bytes())
 ]
 

@@ -51,8 +51,9 @@ type oracleRecord struct {
 
 type recordedAdd struct {
 	oracleAdd
-	Min   string
-	Force bool
+	Min      string
+	Force    bool
+	IfExists bool `json:"if_exists"`
 }
 
 type oracleReason struct{ Code, Key, Balance, Bound, Source string }
@@ -183,6 +184,12 @@ func (b *bookOracle) replayTerms(key string) error {
 
 // decide returns the reason for which r must be declined at its seq, or none.
 func (b *bookOracle) decide(r *oracleRecord) oracleReason {
+	for _, add := range r.Adds {
+		if _, exists := b.balances[add.Key]; add.IfExists && !exists {
+			return oracleReason{Code: "key_not_found", Key: add.Key}
+		}
+	}
+
 	balances := maps.Clone(b.balances)
 	for i, add := range r.Adds {
 		before := balances[add.Key]
