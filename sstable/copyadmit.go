@@ -47,6 +47,18 @@ func (x *Transposer) addDebt(c *seqCopy, cost, entries uint64) (isDue bool) {
 	return c.isAdmitted || (canRepay && c.debt >= price/rentDivisor)
 }
 
+// addJumps adds a reader's jumps to a copy's account, and reports whether the reader should advance the pass.
+func (x *Transposer) addJumps(c *seqCopy, jumps uint64) (isDue bool) {
+	now := x.opts.Now()
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	c.usedAt = now
+	c.jumps += jumps
+	// The pass of a smaller window visits more entries than it spares a jump.
+	isWhole := c.first == c.t.props.FirstSeq && c.end > c.t.props.LastSeq
+	return isWhole && c.jumps >= c.entries/jumpDivisor
+}
+
 // advancePass starts or continues the pass of c for the given number of blocks. It does nothing
 // while another reader is advancing it.
 func (x *Transposer) advancePass(c *seqCopy, blocks uint64) {

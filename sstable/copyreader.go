@@ -17,6 +17,35 @@ const (
 	minCopyBlocks  = 32 // a smaller subset is never copied
 )
 
+// A block that is cached is not free either. Finding it, and the entry in it, misses the CPU's caches if the
+// segment is large, and costs several times as much as an entry of a copy. Readers therefore also count their
+// jumps, which are their moves to a block that they have not just read. The pass costs about as much for each
+// entry as a jump saves, so it starts only after a share of the entries was read that way.
+const (
+	jumpBatch    = 256 // entries whose jumps a reader reports together
+	freeJumps    = 4   // one jump in this many entries does not count, because ascending keys have some too
+	jumpDivisor  = 32  // the pass starts when the counted jumps reach 1/jumpDivisor of the entries
+	jumpBlocks   = 4   // blocks that the pass advances for each counted jump
+	minJumpWidth = 16  // with fewer entries per block, copying an entry costs more than a jump
+)
+
+// A jumpCounter counts the jumps of an iterator.
+type jumpCounter struct {
+	recent         [64]uint32 // 1 + the first ordinal of recently read blocks, by a hash
+	entries, jumps uint64
+}
+
+// count counts an entry of the block that starts at an ordinal.
+func (c *jumpCounter) count(firstOrdinal uint64) {
+	c.entries++
+	name := uint32(firstOrdinal) + 1
+	slot := &c.recent[name*0x9e3779b1>>26] // Fibonacci hashing, because blocks can have equal sizes
+	if *slot != name {
+		*slot = name
+		c.jumps++
+	}
+}
+
 // missCost returns the cost of reading one block out of order.
 func (t *Table) missCost() uint64 {
 	if t.prefetcher != nil {
@@ -78,13 +107,31 @@ func (r *copyReader) charge(seq, cost uint64) {
 	if r.copies == nil || cost == 0 || r.bucket != nil {
 		return
 	}
-	if r.copy == nil || !r.copy.covers(seq) || r.copy.isDropped.Load() {
-		r.copy = r.copies.trackCopy(&r.subset, seq)
-	}
+	r.track(seq)
 	if r.copies.addDebt(r.copy, cost, r.direct) {
 		r.advancePass(min(cost/localMissCost*stepBlocks, maxStepBlocks))
 	}
 	r.direct = 0
+}
+
+// chargeJumps records the jumps with which some entries at or near seq were read from the segment. It may
+// advance the pass of the copy that covers seq.
+func (r *copyReader) chargeJumps(seq, jumps, entries uint64) {
+	jumps -= min(jumps, entries/freeJumps)
+	if r.copies == nil || jumps == 0 || r.bucket != nil || r.entries < r.blocks*minJumpWidth {
+		return
+	}
+	r.track(seq)
+	if r.copies.addJumps(r.copy, jumps) {
+		r.advancePass(min(jumps*jumpBlocks, maxStepBlocks))
+	}
+}
+
+// track makes r.copy the copy that covers seq.
+func (r *copyReader) track(seq uint64) {
+	if r.copy == nil || !r.copy.covers(seq) || r.copy.isDropped.Load() {
+		r.copy = r.copies.trackCopy(&r.subset, seq)
+	}
 }
 
 // advancePass advances the pass of the reader's copy. For a client, it passes the gate before each step,

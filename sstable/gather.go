@@ -39,7 +39,7 @@ func (t *Table) Gather(first uint64, n int, copies *Transposer, visit func(*Entr
 		ordinals = append(ordinals, ordinal)
 	}
 	slices.Sort(ordinals)
-	misses, err := t.prefetchOrdinals(ordinals)
+	blocks, misses, err := t.prefetchOrdinals(ordinals)
 	if err != nil {
 		return err
 	}
@@ -47,6 +47,9 @@ func (t *Table) Gather(first uint64, n int, copies *Transposer, visit func(*Entr
 		return err
 	}
 	copied.charge(first, misses*t.missCost())
+	if len(ordinals) >= jumpBatch {
+		copied.chargeJumps(first, blocks, uint64(len(ordinals)))
+	}
 	return nil
 }
 
@@ -79,8 +82,8 @@ func (t *Table) visitOrdinals(ordinals []uint64, visit func(*Entry) error) error
 }
 
 // prefetchOrdinals prefetches the blocks that contain the given sorted ordinals, if the source
-// supports it, and returns the number of those blocks that are not cached.
-func (t *Table) prefetchOrdinals(ordinals []uint64) (misses uint64, _ error) {
+// supports it, and returns the numbers of those blocks, and of those that are not cached.
+func (t *Table) prefetchOrdinals(ordinals []uint64) (blocks, misses uint64, _ error) {
 	var run segfile.Handle
 	for end := uint64(0); len(ordinals) > 0; ordinals = ordinals[1:] {
 		if ordinals[0] < end {
@@ -88,9 +91,10 @@ func (t *Table) prefetchOrdinals(ordinals []uint64) (misses uint64, _ error) {
 		}
 		at, err := t.blockOfOrdinal(ordinals[0], true)
 		if err != nil {
-			return 0, err
+			return 0, 0, err
 		}
 		_, end = at.p.ordinalRange(at.i)
+		blocks++
 		if t.cache.contains(t.cacheKey(at)) {
 			continue
 		}
@@ -103,7 +107,7 @@ func (t *Table) prefetchOrdinals(ordinals []uint64) (misses uint64, _ error) {
 		}
 	}
 	t.prefetchRange(run)
-	return misses, nil
+	return blocks, misses, nil
 }
 
 func (t *Table) prefetchRange(h segfile.Handle) {

@@ -136,7 +136,7 @@ func (s *subset) sortPlaces(from, end uint64) ([]place, error) {
 		return nil, err
 	}
 	if len(blocks) > 1 && t.prefetcher != nil {
-		if _, err := t.prefetchOrdinals(blocks); err != nil {
+		if _, _, err := t.prefetchOrdinals(blocks); err != nil {
 			return nil, err
 		}
 	}

@@ -23,6 +23,7 @@ type seqCopy struct {
 
 	// guarded by Transposer.mu
 	debt       uint64 // what readers have paid for the lack of the copy; see localMissCost
+	jumps      uint64 // those that readers have counted; see jumpBatch
 	isAdmitted bool   // its space is reserved, and the pass may run
 	usedAt     time.Time
 	heads      map[uint64]bool // first seqs of the buckets that readers have entered and not left

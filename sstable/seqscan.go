@@ -45,6 +45,7 @@ type SeqIter struct {
 	versions ordinalRange
 
 	copied   copyReader
+	jumps    jumpCounter
 	isCached bool // the subset fits in the block cache
 	b        *dataBlock
 	inBlock  ordinalRange // the ordinals of b
@@ -212,6 +213,12 @@ func (it *SeqIter) readEntry(seq, ordinal uint64) (err error) {
 	}
 	if cost > 0 && !it.isBySubject && it.yielded > lookupEntries {
 		it.copied.charge(seq, cost)
+	}
+
+	it.jumps.count(it.inBlock.first)
+	if it.jumps.entries == jumpBatch {
+		it.copied.chargeJumps(seq, it.jumps.jumps, jumpBatch)
+		it.jumps.entries, it.jumps.jumps = 0, 0
 	}
 	return err
 }

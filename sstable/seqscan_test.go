@@ -273,6 +273,44 @@ func TestGatherUsesCopy(t *testing.T) {
 	}
 }
 
+// The cache has every block, but the segment exceeds the share of a scan.
+func TestLongReadCopiesACachedSegment(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	for name, tc := range map[string]struct {
+		key       func(i int) string
+		entries   uint64 // that are read
+		wantBuilt uint64
+	}{
+		"long read":      {func(int) string { return fmt.Sprint(random.Uint64()) }, 20_000, 1},
+		"short read":     {func(int) string { return fmt.Sprint(random.Uint64()) }, 500, 0},
+		"ascending keys": {func(i int) string { return fmt.Sprintf("%d/%08d", i%3, i) }, 20_000, 0},
+	} {
+		entries := make([]Entry, 20_000)
+		for i := range entries {
+			entries[i] = put(tc.key(i), make([]byte, 100))
+		}
+		m := newModel(0, entries)
+		file, _ := m.build(t, WriterOptions{})
+
+		for _, gathers := range []bool{false, true} {
+			table := open(t, file, Options{Cache: NewBlockCache(8 << 20)})
+			readPages(t, m, table, SeqOptions{End: uint64(len(entries))})
+			copies, _ := newTestTransposer(3<<20, 1<<30)
+			for first := uint64(0); gathers && first+jumpBatch <= tc.entries; first += jumpBatch {
+				if err := table.Gather(first, jumpBatch, copies, func(*Entry) error { return nil }); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if !gathers {
+				readPages(t, m, table, SeqOptions{End: tc.entries, Copies: copies})
+			}
+			if stats := copies.Stats(); stats.Built != tc.wantBuilt || stats.Copies != tc.wantBuilt {
+				t.Errorf("%s, Gather %t: %+v, want %d copies", name, gathers, stats, tc.wantBuilt)
+			}
+		}
+	}
+}
+
 func TestNoCopyUnlessItPays(t *testing.T) {
 	copies, _ := newTestTransposer(3<<20, 1<<30)
 	m, table, _ := openScattered(t, false)
@@ -289,7 +327,7 @@ func TestNoCopyUnlessItPays(t *testing.T) {
 	}
 	m = newModel(0, entries)
 	file, _ := m.build(t, WriterOptions{})
-	readPages(t, m, open(t, file, Options{Cache: NewBlockCache(256 << 10)}), SeqOptions{Copies: copies})
+	readPages(t, m, open(t, file, Options{Cache: NewBlockCache(256 << 10)}), SeqOptions{End: uint64(len(entries)), Copies: copies})
 	if stats := copies.Stats(); stats.Copies > 0 {
 		t.Errorf("lookups, a short read or ascending keys made a copy: %+v", stats)
 	}

@@ -254,7 +254,7 @@ func (it *SeqIter) prefetchPlaces() error {
 		ordinals[i] = uint64(uint32(p))
 	}
 	slices.Sort(ordinals)
-	_, err := it.t.prefetchOrdinals(ordinals)
+	_, _, err := it.t.prefetchOrdinals(ordinals)
 	return err
 }
 
