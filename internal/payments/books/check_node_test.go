@@ -299,7 +299,7 @@ func TestReportsStartAgainOnceIfTheEndMoves(t *testing.T) {
 	c.commit(adding("t/acct/eve", 1))
 	period := books.Period{To: time.Now()}
 	readStatement := func(via http.RoundTripper) (*books.Statement, error) {
-		return books.ReadStatement(t.Context(), c.connect(c.verifiers(), via), "t/acct/eve", period)
+		return books.ReadStatement(t.Context(), c.connect(c.verifiers(), via), "t/acct/eve", period, books.EveryEntry)
 	}
 
 	result, findings, err := c.checkBooks(period, movingEnd(1))
