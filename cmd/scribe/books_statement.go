@@ -171,7 +171,7 @@ func (sc *statementCmd) saveSplitEvidence(ctx context.Context, c *client.Client,
 
 func (sc *statementCmd) print(ctx context.Context, c *client.Client, account string, r statementReport) (err error) {
 	if r.PendingErr != nil {
-		sc.reader.trust.warn(r.PendingErr.Error())
+		sc.reader.trust.warn("%v", r.PendingErr)
 	}
 	if sc.out.json {
 		out := bufio.NewWriter(sc.out.stdout)
