@@ -34,6 +34,26 @@ func TestPropertyReadIndex(t *testing.T) {
 	checkProperties(t, actionWeights{"read": 10, "propose": 6, "timeout": 4, "cut": 3, "transfer": 2, "crash": 2})
 }
 
+// Each side of a partition reads after the other side has had time to elect a leader and to commit.
+func TestPropertyReadsOnBothSidesOfAPartition(t *testing.T) {
+	const all = 1<<clusterSize - 1
+	rapid.Check(t, func(t *rapid.T) {
+		m := newClusterModel(t, rapid.SampledFrom([]int{3, 5}).Draw(t, "initial members"), false)
+		for range rapid.IntRange(1, 4).Draw(t, "partitions") {
+			m.electAmong(t, all, 8)
+			if rapid.Bool().Draw(t, "changes members") {
+				m.change(t)
+			}
+
+			side := rapid.UintRange(1, all-1).Draw(t, "side")
+			m.electAmong(t, side, rapid.IntRange(4, 10).Draw(t, "rounds"))
+			m.readAmong(t, all&^side)
+			m.readAmong(t, side)
+		}
+		m.heal(t)
+	})
+}
+
 func TestPropertyMembership(t *testing.T) {
 	checkProperties(t, actionWeights{"change": 6, "propose": 3, "timeout": 4, "cut": 2, "crash": 2, "compact": 1, "restore": 1, "wipe": 1})
 }

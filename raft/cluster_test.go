@@ -173,8 +173,13 @@ func (m *clusterModel) apply(t *rapid.T) {
 // propose, so that logs diverge. Messages to the other nodes arrive later or never.
 func (m *clusterModel) partitionAndElect(t *rapid.T) {
 	among := rapid.UintRange(1, 1<<clusterSize-1).Draw(t, "among")
+	m.electAmong(t, among, rapid.IntRange(2, 6).Draw(t, "rounds"))
+}
+
+// electAmong implements partitionAndElect for a subset, in which bit 0 stands for node 1.
+func (m *clusterModel) electAmong(t *rapid.T, among uint, rounds int) {
 	first := true
-	for range rapid.IntRange(2, 6).Draw(t, "rounds") {
+	for range rounds {
 		for _, n := range m.nodes {
 			if among&(1<<(n.cfg.ID-1)) == 0 {
 				continue
@@ -187,6 +192,22 @@ func (m *clusterModel) partitionAndElect(t *rapid.T) {
 				c.elapsed = c.cfg.ElectionTicks
 			} else if c.role == Leader {
 				m.proposeTo(t, n)
+			}
+			m.runAmong(t, n, among)
+		}
+	}
+}
+
+// readAmong reads on a subset of the nodes, and delivers only their own messages. After a partition, the
+// subset can be a deposed leader and its last followers, which must not confirm each other's reads.
+func (m *clusterModel) readAmong(t *rapid.T, among uint) {
+	for pass := range 3 {
+		for _, n := range m.nodes {
+			if among&(1<<(n.cfg.ID-1)) == 0 {
+				continue
+			}
+			if pass == 0 {
+				m.readOn(t, n)
 			}
 			m.runAmong(t, n, among)
 		}
@@ -302,8 +323,9 @@ func (m *clusterModel) wipe(t *rapid.T) {
 	m.forget(n)
 }
 
-func (m *clusterModel) read(t *rapid.T) {
-	n := m.pick(t)
+func (m *clusterModel) read(t *rapid.T) { m.readOn(t, m.pick(t)) }
+
+func (m *clusterModel) readOn(t *rapid.T, n *testNode) {
 	m.reads++
 	err := n.core.ReadIndex(m.reads)
 	if errors.Is(err, ErrNotLeader) || errors.Is(err, ErrOverloaded) {

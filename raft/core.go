@@ -34,9 +34,13 @@ type Core struct {
 	termStartIndex  uint64        // index of the first entry of this leader's term
 	round           uint64        // latest heartbeat round started
 	confirmed       uint64        // latest heartbeat round acknowledged by a quorum
+	confirmer       uint64        // peer whose reply alone has confirmed a round most recently, or 0
 	reads           []readRequest // reads awaiting confirmation, ordered by round
 	transferee      uint64        // target of the leadership transfer in progress, or 0
 	transferElapsed int           // ticks since the transfer started, or since isTransfereeReady was set
+	// isRoundDispatched indicates that the latest round's heartbeats have left in a Ready. They may
+	// already be answered, so later reads must not join that round.
+	isRoundDispatched bool
 	// isTransfereeReady indicates that the transferee has all entries and has responded during the
 	// transfer, so it is expected to campaign.
 	isTransfereeReady bool

@@ -77,8 +77,9 @@
 //   - Committed entries are dispatched in order, once per Core, and only after they are durable on
 //     this node. The state machine is never ahead of the durable log.
 //   - A read's index is at least the commit index at the time the read arrived. The read is
-//     released only after a quorum has acknowledged a heartbeat round that started after the read
-//     arrived. Reads do not depend on clocks.
+//     released only after a quorum has shown that it was in the leader's term after the read
+//     arrived: by acknowledging a heartbeat round or, for the follower that forwards the read, by
+//     that request. Reads do not depend on clocks.
 //   - A node that is in contact with its leader grants no votes, and a node starts an election only
 //     after winning a pre-vote. A partitioned or removed node therefore cannot disrupt the cluster
 //     (thesis §4.2.3, §9.6). A leadership transfer is exempt from both rules, and a sole voter and

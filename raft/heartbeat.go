@@ -48,7 +48,7 @@ func (c *Core) activeOf(id uint64) uint64 {
 // still the leader when the round began, which releases pending reads.
 func (c *Core) beginRound() {
 	c.elapsed = 0
-	c.round++
+	c.advanceRound()
 	for _, p := range c.peers {
 		if p.heartbeatSent {
 			continue // reads never wait for a remote learner, so keep extra rounds off the inter-region link
@@ -60,6 +60,11 @@ func (c *Core) beginRound() {
 		}
 	}
 	c.confirmRounds() // a sole voter is its own quorum
+}
+
+func (c *Core) advanceRound() {
+	c.round++
+	c.isRoundDispatched = false
 }
 
 // sendHeartbeat sends the commit index, capped at the peer's match index. Round 0 requests no
@@ -113,6 +118,9 @@ func (c *Core) onHeartbeatReply(m Message) error {
 		c.markDataLost(p)
 	}
 	c.onRelayReport(p, m)
+	if m.Context > c.confirmed && c.isQuorumWith(p.id) {
+		c.confirmer = p.id
+	}
 	p.round = max(p.round, m.Context)
 	c.confirmRounds()
 	c.continueTransfer(p)
@@ -154,7 +162,7 @@ func (c *Core) confirmRounds() {
 	c.confirmed = confirmed
 	c.releaseReads()
 	if n := len(c.reads); n > 0 && c.reads[n-1].round > c.round {
-		c.beginRound() // for reads that arrived after the last round began
+		c.beginReadRound() // for reads that arrived after the last round began
 	}
 }
 

@@ -42,7 +42,7 @@ const (
 	// MsgTimeoutNow makes a follower campaign immediately (leadership transfer, thesis §3.10).
 	MsgTimeoutNow MessageKind = 10
 	// MsgReadIndex requests a read index from the leader. Context is the sender's token for a batch
-	// of reads.
+	// of reads. Index and LogTerm identify the sender's last entry, or are 0.
 	MsgReadIndex MessageKind = 11
 	// MsgReadIndexReply responds to MsgReadIndex. It uses Index, Context and Reject.
 	MsgReadIndexReply MessageKind = 12

@@ -7,7 +7,7 @@ type readRequest struct {
 	context uint64
 	from    uint64 // sender of the MsgReadIndex, or 0 for a local read
 	index   uint64 // commit index on arrival; 0 before the term's first commit
-	round   uint64 // heartbeat round, started after arrival, that must be confirmed
+	round   uint64 // heartbeat round, dispatched after arrival, that must be confirmed
 }
 
 // A readBatch is a group of reads that a follower forwarded in one MsgReadIndex.
@@ -41,18 +41,50 @@ func (c *Core) ReadIndex(context uint64) error {
 	return nil
 }
 
-// addRead queues a read on the leader. All reads that arrive before a heartbeat round starts share
-// that round. An earlier round is insufficient, because a new leader may have committed entries
+// addRead queues a read on the leader. All reads that arrive before a heartbeat round is dispatched
+// share that round. An earlier round is insufficient, because a new leader may have committed entries
 // between that round and the read's arrival (thesis §6.4).
 func (c *Core) addRead(from, context uint64) {
+	isIdle := c.confirmed == c.round
 	r := readRequest{context: context, from: from, round: c.round + 1}
+	if !isIdle && !c.isRoundDispatched {
+		r.round = c.round
+	}
 	if c.log.commit >= c.termStartIndex {
 		r.index = c.log.commit
 	}
+
 	c.reads = append(c.reads, r)
-	if c.confirmed == c.round {
-		c.beginRound()
+	if isIdle {
+		c.beginReadRound()
 	}
+}
+
+// beginReadRound is like beginRound, but asks only the peer that was first to confirm the last round,
+// if that peer and the leader are a quorum. If that peer has failed, the reads wait for the next
+// periodic round, which goes to all peers and finds another one.
+func (c *Core) beginReadRound() {
+	p := c.quorumPeer(c.confirmer)
+	if p == nil || !c.isQuorumWith(p.id) {
+		c.beginRound()
+		return
+	}
+
+	// Unlike beginRound, this leaves c.elapsed running, so that reads cannot postpone the periodic round.
+	c.advanceRound()
+	c.sendHeartbeat(p, c.round)
+	c.confirmRounds() // a sole voter is its own quorum
+}
+
+// isQuorumWith reports whether this node and another one are a quorum. In a joint configuration, they
+// must be a majority of both voter sets.
+func (c *Core) isQuorumWith(other uint64) bool {
+	return c.members.QuorumIndex(func(id uint64) uint64 {
+		if id == c.cfg.ID || id == other {
+			return 1
+		}
+		return 0
+	}) == 1
 }
 
 // releaseReads completes the reads whose round is confirmed. It waits until an entry of the current
@@ -75,23 +107,50 @@ func (c *Core) releaseReads() {
 		if r.from == 0 {
 			c.readStates = append(c.readStates, ReadState{Context: r.context, Index: r.index})
 		} else {
-			m := c.newMessage(MsgReadIndexReply, r.from)
-			m.Context, m.Index = r.context, r.index
-			c.messages = append(c.messages, m)
+			c.sendReadIndexReply(r.from, r.context, r.index)
 		}
 	}
 	c.reads = slices.Delete(c.reads, 0, n)
 }
 
+func (c *Core) sendReadIndexReply(to, token, index uint64) {
+	m := c.newMessage(MsgReadIndexReply, to)
+	m.Context, m.Index = token, index
+	c.messages = append(c.messages, m)
+}
+
 // onReadIndex handles a read forwarded by a follower.
 func (c *Core) onReadIndex(m Message) {
-	if c.role == Leader && len(c.reads)+len(c.readStates) < c.cfg.MaxPendingReads {
+	switch {
+	case c.role == Leader && c.isConfirmedBySender(m):
+		c.sendReadIndexReply(m.From, m.Context, c.log.commit)
+	case c.role == Leader && len(c.reads)+len(c.readStates) < c.cfg.MaxPendingReads:
 		c.addRead(m.From, m.Context)
-		return
+	default:
+		reply := c.newMessage(MsgReadIndexReply, m.From)
+		reply.Context, reply.Reject = m.Context, true
+		c.messages = append(c.messages, reply)
 	}
-	reply := c.newMessage(MsgReadIndexReply, m.From)
-	reply.Context, reply.Reject = m.Context, true
-	c.messages = append(c.messages, reply)
+}
+
+// isConfirmedBySender reports whether a forwarded read needs no heartbeat round.
+//
+// A round shows that a quorum was still in this term after the read had arrived, so that no later
+// leader can have committed an entry before the read. A MsgReadIndex shows the same for its sender,
+// which sent it in this term after the read had arrived. The leader is in this term now, which is
+// later still. If the two are a quorum, they are the round. A delayed or repeated message proves no
+// less, because it confirms only the reads that it was sent for.
+func (c *Core) isConfirmedBySender(m Message) bool {
+	p := c.quorumPeer(m.From)
+	if p == nil || !c.isQuorumWith(p.id) {
+		return false
+	}
+
+	// A sender that has lost acknowledged entries may have forgotten a later term too (see dataloss.go).
+	// A last entry of this term shows that its log is the leader's up to that entry.
+	hasKeptEntries := p.instance == m.Instance && m.LogTerm == c.term && m.Index >= p.match
+	// As in releaseReads, the commit index is complete only once it is of this term.
+	return hasKeptEntries && c.log.commit >= c.termStartIndex
 }
 
 // forwardRead forwards a read to the leader. Reads in the same Ready share one message.
@@ -109,6 +168,10 @@ func (c *Core) forwardRead(context uint64) {
 func (c *Core) sendReadIndex(token uint64) {
 	m := c.newMessage(MsgReadIndex, c.leader)
 	m.Context = token
+	// Without the position, the leader confirms the reads with a round.
+	if last, err := c.log.lastPosition(); err == nil {
+		m.Index, m.LogTerm = last.Index, last.Term
+	}
 	c.messages = append(c.messages, m)
 }
 

@@ -2,6 +2,7 @@ package raft
 
 import (
 	"errors"
+	"slices"
 	"testing"
 
 	"github.com/scribe-ledger/scribe/internal/test/testkit"
@@ -40,23 +41,112 @@ func TestReadNeedsARoundBegunAfterIt(t *testing.T) {
 	}
 }
 
-// TestManyReadsShareARound checks that reads arriving during a round all wait for the next one.
+// heartbeatReceivers returns the receiver of each heartbeat that requests a reply.
+func heartbeatReceivers(messages []Message) (ids []uint64) {
+	for _, m := range messages {
+		if m.Kind == MsgHeartbeat && m.Context != 0 {
+			ids = append(ids, m.To)
+		}
+	}
+	return ids
+}
+
+// TestManyReadsShareARound checks that reads join a round until it is dispatched, and that all later
+// ones wait for the next round.
 func TestManyReadsShareARound(t *testing.T) {
 	n := establishedLeader(t)
+	var receivers []uint64
 	for i := uint64(1); i <= 9; i++ {
 		testkit.NoError(t, n.core.ReadIndex(i))
-	}
-	beats := 0
-	for i := uint64(1); i <= 2; i++ {
-		for _, m := range n.run(t) {
-			if m.Kind == MsgHeartbeat && m.To == 2 {
-				beats++
-			}
+		if i >= 4 {
+			receivers = append(receivers, heartbeatReceivers(n.run(t))...)
 		}
-		testkit.NoError(t, n.core.Step(beatReply(2, i)))
 	}
-	if n.run(t); len(n.reads) != 9 || beats != 2 {
-		t.Fatalf("%d reads completed in %d rounds", len(n.reads), beats)
+
+	for i, want := range []int{4, 9} {
+		testkit.NoError(t, n.core.Step(beatReply(2, uint64(i+1))))
+		receivers = append(receivers, heartbeatReceivers(n.run(t))...)
+		if len(n.reads) != want {
+			t.Fatalf("%d reads completed in %d rounds, want %d", len(n.reads), i+1, want)
+		}
+	}
+	if !slices.Equal(receivers, []uint64{2, 3, 2}) {
+		t.Fatalf("heartbeats went to %v", receivers)
+	}
+}
+
+// TestPeriodicRoundReplacesASilentConfirmer checks that the next tick completes a read whose round
+// went to a peer that has failed, and that later rounds go to the peer that responded instead.
+func TestPeriodicRoundReplacesASilentConfirmer(t *testing.T) {
+	n := establishedLeader(t)
+	wantRound := func(want ...uint64) {
+		t.Helper()
+		if got := heartbeatReceivers(n.run(t)); !slices.Equal(got, want) {
+			t.Fatalf("heartbeats went to %v, want %v", got, want)
+		}
+	}
+	testkit.NoError(t, n.core.Tick())
+	wantRound(2, 3)
+	testkit.NoError(t, n.core.Step(beatReply(2, 1)))
+	testkit.NoError(t, n.core.Step(beatReply(3, 1)))
+
+	testkit.NoError(t, n.core.ReadIndex(1))
+	wantRound(2)
+	testkit.NoError(t, n.core.Tick())
+	wantRound(2, 3)
+	testkit.NoError(t, n.core.Step(beatReply(3, 3)))
+
+	testkit.NoError(t, n.core.ReadIndex(2))
+	wantRound(3)
+	if len(n.reads) != 1 {
+		t.Fatalf("reads = %+v", n.reads)
+	}
+}
+
+// TestWhichForwardedReadsNeedNoRound asks node 1, whose first entry node 2 has acknowledged.
+func TestWhichForwardedReadsNeedNoRound(t *testing.T) {
+	withLearner := append(voters(1, 2, 3), Member{ID: 4, Role: Learner})
+	for name, tc := range map[string]struct {
+		members              []Member
+		from, index, logTerm uint64
+		isUncommitted        bool
+		wantsReply           bool
+	}{
+		"one of three voters":            {members: voters(1, 2, 3), from: 2, index: 1, logTerm: 1, wantsReply: true},
+		"one of five voters":             {members: voters(1, 2, 3, 4, 5), from: 2, index: 1, logTerm: 1},
+		"a learner":                      {members: withLearner, from: 4, index: 1, logTerm: 1},
+		"a voter that has lost entries":  {members: voters(1, 2, 3), from: 2, logTerm: 1},
+		"a voter that names no entry":    {members: voters(1, 2, 3), from: 3},
+		"before the term's first commit": {members: voters(1, 2, 3), from: 2, index: 1, logTerm: 1, isUncommitted: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := startNode(t, tc.members...)
+			testkit.NoError(t, n.core.Campaign())
+			n.run(t)
+			for _, id := range []uint64{2, 3} {
+				testkit.NoError(t, n.core.Step(Message{Kind: MsgVoteReply, ClusterID: testCluster, From: id, To: 1, Term: 1}))
+				n.run(t)
+			}
+			if !tc.isUncommitted {
+				testkit.NoError(t, n.core.Step(appendReply(2, 1)))
+			}
+			if len(tc.members) == 5 {
+				testkit.NoError(t, n.core.Step(appendReply(3, 1)))
+			}
+			n.run(t)
+
+			testkit.NoError(t, n.core.Step(Message{
+				Kind: MsgReadIndex, ClusterID: testCluster, From: tc.from, To: 1, Term: 1, Context: 7,
+				Index: tc.index, LogTerm: tc.logTerm,
+			}))
+			sent := n.run(t)
+
+			hasReply := slices.ContainsFunc(sent, func(m Message) bool { return m.Kind == MsgReadIndexReply && m.Index == 1 })
+			hasRound := len(heartbeatReceivers(sent)) > 0
+			if hasReply != tc.wantsReply || hasRound == tc.wantsReply {
+				t.Fatalf("sent %+v", sent)
+			}
+		})
 	}
 }
 

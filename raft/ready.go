@@ -171,6 +171,7 @@ func (c *Core) Ready() (Ready, error) {
 	for i := range c.forwarded {
 		c.forwarded[i].closed = true
 	}
+	c.isRoundDispatched = true
 	if s := c.softState(); s != c.dispatchedSoft {
 		c.dispatchedSoft = s
 		rd.SoftState = new(s) // &s would allocate in every Ready
