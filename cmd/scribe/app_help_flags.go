@@ -39,7 +39,7 @@ var flagGroups = map[string][]flagGroup{
 	},
 	"scribe books": {
 		{"Selection", "records accounts from-time to-time accept bucket"},
-		{"Output", "output csv separator crlf bom"},
+		{"Output", "output csv posted separator crlf bom"},
 		trustGroup,
 	},
 	"scribe history": {

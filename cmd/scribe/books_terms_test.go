@@ -43,7 +43,8 @@ func TestReportsAcceptTerms(t *testing.T) {
 	wantFrozen(t, m.c)
 
 	m.check("books", exitOK, "OK: ", "w/ann/eur")
-	m.check("statement w/ann/eur", exitOK, "0 1000", "-30 970 - t/paid", "0 970")
+	m.check("statement w/ann/eur", exitOK, "1000 1000", "-30 970 t/paid w/shop/eur", "closing - - 970")
+	m.check("statement w/ann/eur --entries", exitOK, "0 1000", "-30 970 - t/paid", "0 970")
 	m.check("audit --state "+filepath.Join(t.TempDir(), "state"), exitOK, "all holds")
 }
 
