@@ -57,6 +57,14 @@ func (g *provenGrouper) noteProposed(batch []*proposal) {
 // hold reports whether the pending proposals must wait for the group's checkpoint. If they must, it
 // makes sure that this checkpoint is coming.
 func (g *provenGrouper) hold(pending []*proposal) bool {
+	mustWait := g.mustWait(pending)
+	if mustWait {
+		g.signer.CountHeld(len(pending))
+	}
+	return mustWait
+}
+
+func (g *provenGrouper) mustWait(pending []*proposal) bool {
 	expectsCheckpoint := g.group.lastIndex != 0 && !g.group.isMixed && g.group.proposedAt == g.raft.ticks
 	if !expectsCheckpoint || !areAllProven(pending) {
 		return false

@@ -20,6 +20,8 @@ type waiters struct {
 	arrived atomic.Uint64 // demands since this member last started a round
 	writes  atomic.Uint64 // commands of callers that this member has proposed since then
 	proven  atomic.Uint64 // those among them whose callers will wait for a signature
+	held    atomic.Int64  // proven writes that this member will propose with the current round's checkpoint
+	awaited atomic.Int64  // the value of held for which that checkpoint is waiting, or 0
 
 	mu      sync.Mutex
 	changed chan struct{} // closed by notify; nil if there are no subscribers
@@ -73,6 +75,14 @@ func (d *Daemon) CountProposed(isProven bool) {
 	d.waiters.writes.Add(1)
 	if isProven {
 		d.waiters.proven.Add(1)
+	}
+}
+
+// CountHeld notes how many proven writes this member is holding for the next checkpoint.
+func (d *Daemon) CountHeld(writes int) {
+	d.waiters.held.Store(int64(writes))
+	if awaited := d.waiters.awaited.Load(); awaited > 0 && int64(writes) >= awaited {
+		d.Wake()
 	}
 }
 

@@ -14,8 +14,7 @@ func TestIntervalDependsOnWhoWaits(t *testing.T) {
 		want                   time.Duration
 	}{
 		"a lone proven write":             {pacer: busy, proven: 1},
-		"proven writes on idle members":   {pacer: pacer{round: round, writes: 64}, proven: 64},
-		"proven writes on busy members":   {pacer: busy, proven: 64, want: maxRoundInterval},
+		"proven writes on busy members":   {pacer: busy, proven: 64},
 		"a proven write among plain ones": {pacer: busy, proven: 1, plain: 8, want: 3 * round},
 		"the same on a slow disk":         {pacer: pacer{round: 4 * round}, proven: 1, plain: 8, want: maxRoundInterval},
 		"a reader for every second write": {plain: 64, readers: 32, want: readRoundInterval},

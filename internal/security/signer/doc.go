@@ -9,7 +9,7 @@
 //
 // While there are unsigned entries, a round starts every Options.Interval, or immediately if a
 // caller is waiting for a signature (demand.go). Concurrent callers share a round, and on busy
-// members a short pause lets more of them share it (pace.go). A member without a signing key
+// members a checkpoint waits for returning writers (pace.go). A member without a signing key
 // can still lead and serve, because another member signs on its behalf.
 //
 // In a ledger with regions, the leader also signs timestamps outside the log (times.go; package

@@ -41,7 +41,8 @@ type Options struct {
 
 	// Interval is the time between signatures while entries are being appended. Default 800 ms.
 	Interval time.Duration
-	// Unpaced starts a round as soon as a caller waits. By default, such rounds are up to 10 ms apart.
+	// Unpaced starts a round as soon as a caller waits, and never holds its checkpoint. By default, such
+	// rounds are up to 10 ms apart.
 	Unpaced bool
 	// Timeout is how long a caller waits for a signature. Default 1 s, or 3 s with CosignRequired,
 	// because witnesses are contacted only once a second.

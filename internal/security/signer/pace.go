@@ -10,32 +10,40 @@ const (
 	// plainWritesFactor is the interval among mostly plain writes, as a multiple of a round's duration.
 	plainWritesFactor = 3
 
-	// writesPerRound is the number of writes that justify an interval as long as a round. With fewer
-	// writes in a checkpoint, the next round starts as soon as the last has ended.
-	writesPerRound = 6
+	// maxHold limits how long a checkpoint waits for writers that may never return.
+	maxHold = 4 * time.Millisecond
+	// returningShare is the part of the usual group of writers that a checkpoint waits for. Waiting for
+	// all of them would let the slowest one set the pace.
+	returningShare = 0.75
+	// maxUnheldWrites is the largest group whose checkpoint never waits. The sync that it would save
+	// is not worth the delay.
+	maxUnheldWrites = 6
 	// ordinaryCongestion is the variation in a network's and a scheduler's delays that idle members show too.
 	ordinaryCongestion = 100 * time.Microsecond
-	// congestionFactor is the longest interval as a multiple of the congestion beyond that.
+	// congestionFactor is the longest round, with its hold, as a multiple of the congestion beyond that.
 	congestionFactor = 25
 )
 
 // A pacer lets more proven writes share a checkpoint while the members are short of CPU time.
 //
 // A round costs every member a sync, several messages and a signature check, however few writes it covers.
-// If the processors are the bottleneck, fewer rounds therefore raise the throughput. Otherwise, a pause
-// only makes every writer wait, so a fixed interval would limit fast machines and slow disks alike.
+// If the processors are the bottleneck, fewer rounds therefore raise the throughput. Busy writers form two
+// groups that alternate: one waits for its checkpoint while the other, which the last checkpoint has
+// released, sends its next writes. The leader signs a checkpoint immediately, and holds it until most of
+// that other group has returned. The returning writers thus set the pace, and no processor idles on a timer.
 //
-// The pacer tells the two apart by the first step of a round, in which the leader collects the members'
+// With processors to spare, or with writers that do not return, a hold would only make every writer wait.
+// The pacer therefore limits the hold by the first step of a round, in which the leader collects the members'
 // roots. That step needs no disk, so its time beyond the fastest recent one is mostly spent in queues
-// for a processor. A pause shortens these queues, and thereby limits itself. A single member collects
-// no roots, and never pauses.
+// for a processor. Idle members have no such queues, however slow their links and disks are. A single member
+// collects no roots, and never holds a checkpoint.
 type pacer struct {
 	fastest   time.Duration // the shortest recent time to collect roots; valid if hasSample
 	hasSample bool
 
-	// These are moving averages. The values of a single round would make long and short pauses alternate.
+	// These are moving averages. The values of a single round would make long and short holds alternate.
 	congestion time.Duration // the time beyond fastest
-	round      time.Duration // the duration of a round
+	round      time.Duration // the duration of a round, without its hold
 	writes     float64       // the proven writes that a round covers
 }
 
@@ -65,24 +73,21 @@ func (p *pacer) recordRoots(took time.Duration) {
 // recordRound records how long a round took until its checkpoint was applied.
 func (p *pacer) recordRound(took time.Duration) { addSample(&p.round, min(took, maxRoundInterval)) }
 
-// interval returns the time from the start of the last round to that of the next, for which a number of
-// proven writes are waiting.
-func (p *pacer) interval(waiting uint64) time.Duration {
-	switch waiting {
-	case 0:
-		return readRoundInterval
-	case 1:
-		// No other write would share the checkpoint. The averages may describe a load that has ended.
-		return 0
+// hold returns the number of further writes that a checkpoint of the given proven writes waits for, and
+// the limit of that wait.
+func (p *pacer) hold(writes uint64) (group int64, limit time.Duration) {
+	// The averages may describe a load that has ended, so the checkpoint's own writes count too.
+	if writes <= 1 || p.writes <= maxUnheldWrites {
+		return 0, 0
 	}
 
-	forWrites := time.Duration(float64(p.round) * p.writes / writesPerRound)
-	forCongestion := congestionFactor * (p.congestion - ordinaryCongestion)
-	return max(0, min(forWrites, forCongestion, maxRoundInterval))
+	forCongestion := congestionFactor*(p.congestion-ordinaryCongestion) - p.round
+	return int64(returningShare * p.writes), max(0, min(forCongestion, maxHold))
 }
 
-// intervalAmongPlainWrites is like interval if most writes need no proof. Rounds compete with those writes
-// for the log and the processors, so they get a fixed share of the time, on a fast machine as on a slow one.
+// intervalAmongPlainWrites returns the time between the starts of two rounds if most writes need no proof.
+// Rounds compete with those writes for the log and the processors, so they get a fixed share of the time, on a
+// fast machine as on a slow one.
 func (p *pacer) intervalAmongPlainWrites() time.Duration {
 	return min(plainWritesFactor*p.round, maxRoundInterval)
 }

@@ -24,6 +24,10 @@ type round struct {
 	note             string    // the note with the signatures so far, or ""
 	signRequestedAt  time.Time // when signatures were last requested from peers; zero if never
 	proposed         bool      // the note was proposed to the log
+
+	writes   uint64        // the proven writes that it covers, or 0 if it covers a plain one too
+	signedAt time.Time     // when the note had its signatures; zero until then
+	held     time.Duration // how long the note has waited since then
 }
 
 // advanceRound advances the current round, or starts one if it is time to. A round collects the
@@ -31,7 +35,7 @@ type round struct {
 func (d *Daemon) advanceRound(state *sign.State, st *raft.Status, now time.Time) (worked bool) {
 	r := d.round
 	if r != nil && r.proposed && isCovered(state, r.c.Size) {
-		d.pacer.recordRound(now.Sub(r.began))
+		d.pacer.recordRound(now.Sub(r.began) - r.held)
 	}
 	// A round is obsolete once its term has ended, other keys must sign, or its entries are signed.
 	if r != nil && (r.term != st.Term || r.changes != state.Changes || isCovered(state, r.c.Size)) {
@@ -106,8 +110,10 @@ func (d *Daemon) shouldStartRound(state *sign.State, now time.Time) bool {
 func (d *Daemon) demandInterval() time.Duration {
 	proven := d.waiters.proven.Load()
 	switch {
+	case d.waiters.areMostlyWriters() && proven > 0:
+		return 0
 	case d.waiters.areMostlyWriters():
-		return d.pacer.interval(proven)
+		return readRoundInterval
 	case proven > 0:
 		return d.pacer.intervalAmongPlainWrites()
 	default:
@@ -118,11 +124,15 @@ func (d *Daemon) demandInterval() time.Duration {
 
 // newRound starts a round. It returns nil if the keys have changed since state was read.
 func (d *Daemon) newRound(state *sign.State, st *raft.Status, now time.Time) *round {
+	r := &round{term: st.Term, changes: state.Changes, began: now, c: tlog.Checkpoint{Origin: state.Origin}, roots: make(map[uint64]merkle.Hash)}
 	d.lastRound = now
 	d.waiters.arrived.Store(0)
-	d.waiters.writes.Store(0)
-	d.pacer.recordWrites(d.waiters.proven.Swap(0))
-	r := &round{term: st.Term, changes: state.Changes, began: now, c: tlog.Checkpoint{Origin: state.Origin}, roots: make(map[uint64]merkle.Hash)}
+	writes, proven := d.waiters.writes.Swap(0), d.waiters.proven.Swap(0)
+	d.pacer.recordWrites(proven)
+	if proven >= writes {
+		r.writes = proven
+	}
+
 	r.c.Size, r.c.Root = d.host.Ledger().Root()
 	if d.host.Ledger().Signing().Changes != r.changes {
 		return nil // the root may cover the key change, so the new key must sign it
@@ -200,6 +210,10 @@ func (d *Daemon) collectSignatures(r *round, state *sign.State, st *raft.Status,
 		}
 	}
 
+	if d.awaitsWriters(r, now) {
+		return false
+	}
+
 	// Every history extends the empty tree, so witnesses have nothing to check. A client that proves its
 	// writes sends none until that checkpoint is published.
 	needsWitnesses := d.opts.Cosign != nil && r.c.Size > 0
@@ -209,9 +223,32 @@ func (d *Daemon) collectSignatures(r *round, state *sign.State, st *raft.Status,
 		return false
 	}
 	r.proposed = true
+	d.waiters.held.Store(0)
 	if err := d.host.Propose(data); err != nil {
 		d.host.Logger.Warn("cannot propose signed checkpoint; retrying in the next round", "entries", r.c.Size, "error", err)
 	}
+	return true
+}
+
+// awaitsWriters reports whether a signed checkpoint must wait for more writes to share its sync. If so,
+// it schedules a wakeup. See pacer.
+func (d *Daemon) awaitsWriters(r *round, now time.Time) bool {
+	if r.signedAt.IsZero() {
+		r.signedAt = now
+	}
+	r.held = now.Sub(r.signedAt)
+
+	// The number is published before held is read, so that CountHeld cannot miss the wakeup.
+	group, limit := d.pacer.hold(r.writes)
+	d.waiters.awaited.Store(group)
+
+	// A write that the leader has proposed since the round began has taken the held ones with it.
+	hasMissedSync := d.waiters.writes.Load() > 0
+	if d.opts.Unpaced || hasMissedSync || d.waiters.held.Load() >= group || r.held >= limit {
+		d.waiters.awaited.Store(0)
+		return false
+	}
+	d.pause = limit - r.held
 	return true
 }
 
