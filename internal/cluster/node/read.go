@@ -56,6 +56,9 @@ type readIndexer struct {
 	count    atomic.Int64 // unresolved reads; bounded by Options.MaxQueue
 	waiting  readWaiters
 	donePool sync.Pool // done channels of resolved reads, which have no sender left
+	// isRoundInFlight indicates that this node leads and waits for a heartbeat round. The end of that
+	// round wakes the raft loop, and the next one cannot start earlier, so a new read need not wake it.
+	isRoundInFlight atomic.Bool
 
 	// Owned by the raft loop.
 	pending     []*readRequest // not requested yet, for lack of a leader, capacity or a closed time
@@ -143,7 +146,9 @@ func (ri *readIndexer) enqueue(r *readRequest) error {
 		return &nodeapi.Unavailable{Reason: nodeapi.Overloaded, Detail: "too many reads are pending"}
 	}
 	ri.inbox.addRead(r)
-	ri.inbox.wake()
+	if !ri.isRoundInFlight.Load() {
+		ri.inbox.wake()
+	}
 	return nil
 }
 
@@ -202,6 +207,7 @@ func (ri *readIndexer) requestReadIndex() error {
 		ri.lastContext++
 		ri.inFlight = append(ri.inFlight, readRound{ri.lastContext, ready})
 		ri.pending = held
+		ri.isRoundInFlight.Store(ri.raft.core.SoftState().Role == raft.Leader)
 		return nil
 	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrOverloaded):
 		return nil
@@ -225,6 +231,10 @@ func (ri *readIndexer) handleReadState(s raft.ReadState) {
 	}
 	group := ri.inFlight[i].reads
 	ri.inFlight = slices.Delete(ri.inFlight, i, i+1)
+	if len(ri.inFlight) == 0 && ri.isRoundInFlight.Swap(false) {
+		ri.inbox.wake() // for reads that have arrived since this turn took the inbox
+	}
+
 	switch {
 	case s.Lost:
 		ri.pending = append(ri.pending, group...)
