@@ -140,7 +140,8 @@ func answerCall(r *stateproof.AnswerRequest, consistency Consistency) *call {
 	q.addFlag("ledger_tree", r.InLedgerTree)
 	return &call{method: http.MethodPost, target: "/v1/proof/answer" + q.String(), body: r.Append(nil),
 		limit: maxProofPageBytes, header: map[string]string{"Content-Type": stateproof.AnswerMediaType},
-		isQuery: r.Question != nil && r.Question.Kind == stateproof.AskQuery}
+		isQuery: r.Question != nil && r.Question.Kind == stateproof.AskQuery,
+		isList:  r.Question == nil || r.Question.Kind != stateproof.AskKeys}
 }
 
 // An expectedAnswer is what the client has asked for.

@@ -14,12 +14,13 @@ import (
 type dispatcher struct {
 	opts      Options
 	endpoints []string      // base URLs without a trailing slash
-	preferred atomic.Uint32 // index of the endpoint that the next call tries first
+	preferred atomic.Uint32 // index of the endpoint that the next call tries first, unless it chooses a member
 	renewal   *renewal
 	namePin   atomic.Pointer[namePin] // nil until PinKeyName
 	// hasWritten indicates that a write of the client may have been applied.
 	hasWritten atomic.Bool
 	routing    routing
+	choice     memberChoice
 	probes     probeSet
 	surveys    flightGroup
 	liveness   liveness
@@ -57,6 +58,7 @@ type call struct {
 	// readsValue indicates that the response can be "erased".
 	readsValue bool
 	isQuery    bool // the response can be "index not found", whatever the target
+	isList     bool // the body asks for a range, a history or a query
 	// isCompared indicates a read whose response a verifying client compares with an earlier proof.
 	isCompared bool
 	// lastsLong is an error code that each endpoint may return only once, because retries are futile.

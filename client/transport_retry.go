@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/base/backoff"
+	"github.com/scribe-ledger/scribe/internal/cluster/route"
 )
 
 // maxDeclinedRounds is how often a round is repeated without a wait because a node could not sign. Behind a
@@ -25,12 +26,14 @@ func (d *dispatcher) do(ctx context.Context, r *call) (*response, error) {
 	defer d.surveyIfDue(ctx, r)()
 
 	s := retryState{d: d, r: r, roundsLeft: d.opts.Rounds - 1}
-	order := d.newRound(r, d.preferred.Load())
+	home := d.preferred.Load()
+	order := d.newRound(r, home).startingAt(d.chooseMember(ctx, r, home))
 	for {
 		for tried := range order.n {
 			if tried > 0 {
 				order = d.reorderRound(r, order, tried)
 			}
+			s.isAtChosen = order.isChosen && tried == 0 && order.chosen != home
 			if a := s.tryEndpoint(ctx, order.endpointAt(tried)); a != nil {
 				return a, nil
 			}
@@ -58,6 +61,9 @@ type retryState struct {
 
 	outcome writeOutcome
 	isOver  bool // no further attempt follows
+	// isAtChosen indicates an attempt at a member that was chosen for this call alone. Its outcome does not
+	// change where other calls start.
+	isAtChosen bool
 
 	err       error // to report if the call ends now
 	sentErr   error // of the last attempt that no check has held back
@@ -86,7 +92,7 @@ func (s *retryState) tryEndpoint(ctx context.Context, at uint32) *response {
 		return nil
 	}
 	if s.r.isOnlyCheck {
-		d.preferred.Store(at)
+		s.prefer(at)
 		return new(response)
 	}
 
@@ -108,11 +114,12 @@ func (s *retryState) tryEndpoint(ctx context.Context, at uint32) *response {
 	isSilent := d.liveness.recordAttempt(ctx, d.endpoints[at], began, err)
 	if isSilent || ctx.Err() != context.Canceled {
 		d.recordAttempt(at, r, err)
+		d.recordMember(at, r, began, err)
 	}
 
 	if err == nil {
 		d.endAttempt(r, true)
-		d.preferred.Store(at)
+		s.prefer(at)
 		a.isRepeat = s.outcome != outcomeNotApplied || r.sent.wasRepeated
 		return a
 	}
@@ -125,6 +132,13 @@ func (s *retryState) tryEndpoint(ctx context.Context, at uint32) *response {
 
 	s.continueOrEnd(ctx, at, d.canRetry(ctx, facts, decision), isSilent)
 	return nil
+}
+
+// prefer makes later calls start at an endpoint.
+func (s *retryState) prefer(at uint32) {
+	if !s.isAtChosen {
+		s.d.preferred.Store(at)
+	}
 }
 
 // admitEndpoint reports whether an endpoint belongs to the current cluster, and is trusted with the call.
@@ -142,6 +156,7 @@ func (s *retryState) admitEndpoint(ctx context.Context, at uint32) bool {
 		return true
 	}
 
+	d.recordRole(int(at), route.Unknown, "")
 	if isHandshake(err) && !d.renewal.renewTLS(usedTLS) {
 		s.failedHandshakes++
 	}
@@ -214,11 +229,11 @@ func (s *retryState) continueOrEnd(ctx context.Context, at uint32, canRetry, isS
 	switch {
 	case isLeftToCaller || hasRunOutOfTime:
 		// The caller's own retry starts elsewhere.
-		d.preferred.Store((at + 1) % uint32(len(d.endpoints)))
+		s.prefer((at + 1) % uint32(len(d.endpoints)))
 		s.isOver = true
 	case !canRetry:
 		// The endpoint has responded, or the caller has cancelled.
-		d.preferred.Store(at)
+		s.prefer(at)
 		s.isOver = true
 	default:
 		s.recordTransientFailure(d.endpoints[at])

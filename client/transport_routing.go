@@ -60,13 +60,31 @@ func (r *call) routingClass() route.Class {
 type round struct {
 	first, n uint32
 	order    []int // nil means the configured order, starting at first
+
+	// isChosen indicates that the endpoint chosen comes before that order; see chooseMember.
+	isChosen bool
+	chosen   uint32
+}
+
+// startingAt returns a round in the configured order that tries one endpoint first.
+func (r round) startingAt(at int) round {
+	if at != route.NoEndpoint && r.order == nil {
+		r.isChosen, r.chosen = true, uint32(at)
+	}
+	return r
 }
 
 func (r round) endpointAt(attempt uint32) uint32 {
-	if r.order == nil {
-		return (r.first + attempt) % r.n
+	placeOfChosen := (r.chosen + r.n - r.first) % r.n
+	switch {
+	case r.order != nil:
+		return uint32(r.order[attempt%r.n])
+	case r.isChosen && attempt == 0:
+		return r.chosen
+	case r.isChosen && attempt <= placeOfChosen:
+		return (r.first + attempt - 1) % r.n
 	}
-	return uint32(r.order[attempt%r.n])
+	return (r.first + attempt) % r.n
 }
 
 func (d *dispatcher) newRound(r *call, first uint32) round {
@@ -130,6 +148,10 @@ func (d *dispatcher) forgetGenerations() {
 // leave starts later calls at another endpoint, unless they have moved already.
 func (d *dispatcher) leave(at uint32) {
 	d.preferred.CompareAndSwap(at, (at+1)%uint32(len(d.endpoints)))
+	for other := range d.endpoints {
+		// The response may have come from a chosen member instead.
+		d.recordRole(other, route.Unknown, "")
+	}
 	if d.routing.on.Load() {
 		d.routing.withTable(func(t *route.Table, _ time.Time) { t.RecordFailure(int(at)) })
 	}
@@ -141,6 +163,8 @@ func (d *dispatcher) observeResponse(endpoint string, resp *http.Response) error
 	if len(d.endpoints) == 1 {
 		return nil
 	}
+	d.observeRole(endpoint, resp.Header)
+
 	region, generation := resp.Header.Get("X-Scribe-Region"), generationOf(resp.Header)
 	if region == "" && generation == 0 && (!d.routing.on.Load() || resp.StatusCode/100 != 2) {
 		return nil // The ledger has no regions, or a proxy responded.

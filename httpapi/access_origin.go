@@ -26,7 +26,7 @@ func newCORSPolicy(list []string) *corsPolicy {
 		exposed: []string{"ETag, Location, Retry-After, Accept-Ranges, Content-Range, Repr-Digest, WWW-Authenticate, X-Request-Id, " +
 			"X-Scribe-Applied, X-Scribe-Beyond-End, X-Scribe-Cluster, X-Scribe-Filtered, X-Scribe-From, X-Scribe-Index, X-Scribe-Uncovered, " +
 			"X-Scribe-Generation, X-Scribe-Hint, X-Scribe-Ignored, X-Scribe-List, X-Scribe-Position, X-Scribe-Proof, X-Scribe-Region, " +
-			"X-Scribe-Plaintext-Versions, X-Scribe-Replayed, X-Scribe-Salt, X-Scribe-Searched-From, " +
+			"X-Scribe-Plaintext-Versions, X-Scribe-Replayed, X-Scribe-Role, X-Scribe-Salt, X-Scribe-Searched-From, " +
 			"X-Scribe-Seq, X-Scribe-Signed-Time, X-Scribe-Staleness, X-Scribe-Subject, X-Scribe-Subject-Id, X-Scribe-Time, " +
 			"X-Scribe-Unreadable-Paths, X-Scribe-Unreadable-Times"}}
 	for _, site := range list {

@@ -30,6 +30,8 @@ type StatusReporter interface {
 	Clock() clock.Report
 	// Generation returns the value of the header X-Scribe-Generation, or 0 to omit the header.
 	Generation() uint64
+	// Role returns the values of the headers X-Scribe-Role and X-Scribe-Cluster, or "" to omit both.
+	Role() (role, clusterID string)
 }
 
 // KeyReader reads the access keys.

@@ -55,6 +55,7 @@ func serving(m fakeMember) func() *Backend { return Always(backendOf(m)) }
 var errNotModeled = &nodeapi.Unavailable{Reason: nodeapi.NotReady, Detail: "the model lacks this operation"}
 
 func (*model) Generation() uint64                 { return 0 }
+func (*model) Role() (role, clusterID string)     { return "", "" }
 func (*model) Resized() <-chan struct{}           { return nil }
 func (*model) IsStoreBusy() bool                  { return false }
 func (*model) NeedsStore([]byte) bool             { return false }

@@ -224,6 +224,10 @@ func (c *call) resetHeaders() {
 	if region := c.req.opt.Region; region != "" {
 		c.resp.head.add("X-Scribe-Region", region)
 	}
+	if role, clusterID := c.backend.Status.Role(); role != "" {
+		c.resp.head.add("X-Scribe-Role", role)
+		c.resp.head.add("X-Scribe-Cluster", clusterID)
+	}
 	if generation := c.backend.Status.Generation(); generation > 0 {
 		c.resp.head.addUint("X-Scribe-Generation", generation)
 	}

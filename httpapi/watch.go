@@ -61,7 +61,9 @@ func (h streamHandler) serveWatch(c *call) error {
 	if w.start.tagged {
 		c.resp.head.add("X-Scribe-Position", w.start.String())
 	}
-	c.resp.head.add("X-Scribe-Cluster", h.backend.Status.Status().ClusterID)
+	if !c.resp.head.has("X-Scribe-Cluster") {
+		c.resp.head.add("X-Scribe-Cluster", h.backend.Status.Status().ClusterID)
+	}
 	if c.resp.startStreaming(media) != nil || c.req.Method == http.MethodHead {
 		return nil
 	}

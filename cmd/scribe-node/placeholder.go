@@ -64,6 +64,8 @@ func (a *placeholder) SigningStatus() nodeapi.SigningStatus { return nodeapi.Sig
 
 func (a *placeholder) Generation() uint64 { return 0 }
 
+func (a *placeholder) Role() (role, clusterID string) { return "", "" }
+
 func (a *placeholder) AwaitLeader(context.Context) {}
 
 // Access returns an error for a protected ledger, whose current access keys only a node can know.

@@ -38,11 +38,27 @@ func (n *Node) LogEnd() (index, term uint64, members raft.Membership, err error)
 // 0 for a ledger without regions.
 func (n *Node) Generation() uint64 {
 	generation := n.ledger.Signing().Generation(n.ClusterID())
-	if generation == 0 || !slices.ContainsFunc(n.status.Load().Members.Members,
-		func(m raft.Member) bool { return m.Region != "" }) {
+	if !hasRegions(n.status.Load().Members) {
 		return 0
 	}
 	return generation
+}
+
+// Role returns "leader" or "follower", and the cluster's ID, by which clients choose among their
+// endpoints. It returns "" if they must not: without a leader, and in a ledger with regions, where the
+// distance to an endpoint matters more.
+func (n *Node) Role() (role, clusterID string) {
+	switch st := n.status.Load(); {
+	case st.Leader == 0 || hasRegions(st.Members):
+		return "", ""
+	case st.Role == raft.Leader:
+		return "leader", n.ClusterID()
+	}
+	return "follower", n.ClusterID()
+}
+
+func hasRegions(members raft.Membership) bool {
+	return slices.ContainsFunc(members.Members, func(m raft.Member) bool { return m.Region != "" })
 }
 
 // Drain announces that the node is about to stop, so that no membership change relies on it, and

@@ -307,6 +307,9 @@ func (a *Archive) Status() nodeapi.Status {
 // Generation returns 0, because a reader takes no part in a failover.
 func (a *Archive) Generation() uint64 { return 0 }
 
+// Role returns "", because a reader is no member.
+func (a *Archive) Role() (role, clusterID string) { return "", "" }
+
 // SigningStatus is empty, because a reader does not sign.
 func (a *Archive) SigningStatus() nodeapi.SigningStatus { return nodeapi.SigningStatus{} }
 
