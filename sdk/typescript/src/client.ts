@@ -622,9 +622,12 @@ export class Client extends Closable {
     return new Writer(this.#transport, this.#prover, options);
   }
 
-  /** Flushes the client's writers. The client has no other resources, and remains usable. */
+  /** Flushes the client's writers, and ends its search for the leader. The client remains usable. */
   close(): Promise<void> {
-    return flushWriters(this.#transport).finally(() => this.#prover?.log.finish());
+    return flushWriters(this.#transport).finally(() => {
+      this.#transport.watchdog.endSearch();
+      this.#prover?.log.finish();
+    });
   }
 
   /** Adds an index over fields of JSON values. It succeeds if the same index exists already. */

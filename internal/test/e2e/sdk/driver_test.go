@@ -110,6 +110,7 @@ func TestSDK(t *testing.T) {
 		"cert-expired":  sdkCertificateExpired,
 		"cert-renewed":  sdkCertificateRenewed,
 		"misled":        sdkMisled,
+		"to-leader":     sdkWritesToLeader,
 		"forged":        func(t *testing.T) { sdkForged(t, false) },
 		"forged-json":   func(t *testing.T) { sdkForged(t, true) },
 		"tampered":      func(t *testing.T) { sdkTampered(t, false) },

@@ -42,9 +42,13 @@ class Route:
         headers: dict[str, str],
         content: bytes | Iterator[bytes] | AsyncIterator[bytes] | None,
         timeouts: dict[str, float],
+        *,
+        is_anonymous: bool = False,
     ) -> httpx.Request:
         path = url.raw_path.rstrip(b"/") + target.encode()
-        headers = self.credentials.authorize(self._headers | headers)
+        headers = self._headers | headers
+        if not is_anonymous:
+            headers = self.credentials.authorize(headers)
         # httpx parses and limits a target in the URL. A separate one also replaces a proxy's.
         return httpx.Request(
             method,

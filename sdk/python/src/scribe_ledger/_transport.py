@@ -32,6 +32,7 @@ from ._errors import (
 )
 from ._foreign import check_form
 from ._io import IO, Exchange, withhold_body
+from ._leader import Leader
 from ._log import warn
 from ._route import Route
 from ._streams import Spool, Upload
@@ -55,6 +56,7 @@ _WATCH_SILENCE = 30  # three heartbeats
 _NEW_SECRET_POLLS, _NEW_SECRET_INTERVAL = 10, 0.1
 _REPLACED = "the node belongs to a cluster that a failover has replaced"
 _STORE_CODES = "cold_unavailable", "key_store_unavailable"
+_CONTROL_PATHS = "/v1/admin/", "/cluster/"
 _LAG_CODES = "bad_request", "no_route", "key_not_found", "version_not_found"
 
 # With TLS 1.3, a client learns that its certificate was rejected only after it has sent a request.
@@ -119,12 +121,16 @@ class Transport:
         self.can_share = can_share  # Concurrent calls may share a request.
         self.endpoints = endpoints
         self.route, self.credentials = route, route.credentials
-        self._watchdog = Watchdog(route, endpoints, self.leave) if len(endpoints) > 1 else None
+        self._leader = Leader()
+        self._watchdog: Watchdog | None = None
+        if len(endpoints) > 1:
+            self._watchdog = Watchdog(route, endpoints, self._leader, self.leave)
         self._accepted: int | None = None  # the revision of the credentials that last worked
         self._timeout = timeout
         self._attempts = attempts
         self.can_retry = attempts > 1
         self._preferred = 0  # the endpoint that the next call tries first
+        self.last_responder = 0  # the endpoint that has given the last response to a call
         self._generations = [0] * len(endpoints)  # Each failover increases that of the ledger.
         self._generation = 0
         self.guard: Guard | None = None
@@ -154,13 +160,33 @@ class Transport:
 
     def leave(self, endpoint: int, spare: int | None = None) -> None:
         """Start later calls at a spare endpoint or the next one, unless they have moved already."""
+        self._leader.forget(endpoint)
+        self._move_preferred(endpoint, spare)
+
+    def leave_write_endpoint(self) -> None:
+        """Start the next write at another endpoint."""
+        leader = self._leader.endpoint
+        self.leave(self._preferred if leader is None else leader)
+
+    def _leave_failed(self, endpoint: int, failure: Exception) -> None:
+        # The response of a rejection has shown whether the endpoint is still the leader.
+        if not isinstance(failure, ServerError):
+            self._leader.forget(endpoint)
+        self._move_preferred(endpoint)
+
+    def _move_preferred(self, endpoint: int, spare: int | None = None) -> None:
         if self._preferred == endpoint:
             self._preferred = (endpoint + 1) % len(self.endpoints) if spare is None else spare
 
-    @property
-    def preferred(self) -> int:
-        """The endpoint that has given the last response, unless calls have left it since."""
-        return self._preferred
+    def _find_leader(self, request: Request) -> int | None:
+        """Return the leader, if it is known and the request writes data. It may start a search."""
+        if not self._watchdog or not request.is_write or request.target.startswith(_CONTROL_PATHS):
+            return None
+
+        if not self._is_closed and self._leader.claim_search():
+            self._watchdog.start_search(self._preferred)
+            return None
+        return self._leader.endpoint
 
     def suspect_endpoints(self) -> None:
         """Make each endpoint present a trusted checkpoint before it gets its next proven write."""
@@ -201,15 +227,16 @@ class Transport:
             await self.send(Request("POST", "/", is_write=True, is_proven=True, is_only_check=True))
 
     async def send_write_once(self, request: Request) -> Response:
-        """Make one attempt at the preferred endpoint. It updates `request.attempts`."""
-        index = self._preferred
+        """Make one attempt where a write starts. It updates `request.attempts`."""
+        leader = self._find_leader(request)
+        index = self._preferred if leader is None else leader
         try:
             if request.is_proven:
                 await self._clear_suspect(index)
             response = await self._attempt_with_renewal(index, request)
         except (LinkError, ServerError, ProtocolError) as error:
             if _decide(request, error).can_retry:
-                self.leave(index)
+                self._leave_failed(index, error)
             raise UnavailableError(str(error)) from error
         request.attempts.may_be_applied = True
         return response
@@ -218,6 +245,7 @@ class Transport:
         try:
             return await self._attempt_with_renewal(endpoint, request)
         except LinkError as error:
+            self._leader.forget(endpoint)
             raise UnavailableError(str(error)) from error
 
     async def _send_stale(self, request: Request, consistency: Consistency) -> Response | None:
@@ -246,19 +274,20 @@ class Transport:
         keyless: list[int] = []  # the endpoints that could not sign in the last round
         first_checkpoint = RetryWindow(self.io)
         while True:
-            for index in self._iterate_round(keyless if declined <= _SIGNER_ROUNDS else []):
+            leader = self._find_leader(request)
+            for index in self._iterate_round(keyless if declined <= _SIGNER_ROUNDS else [], leader):
                 url = self.endpoints[index]
                 try:
                     if request.is_proven:
                         await self._clear_suspect(index)
                     if request.is_only_check:
-                        self._preferred = index
+                        self._prefer(index, leader)
                         return Response(httpx.Headers())
                     response = await self._attempt_with_renewal(index, request)
                 except (LinkError, ServerError, ProtocolError) as error:
                     failures[url] = failure = error
                 else:
-                    self._preferred = index
+                    self._prefer(index, leader)
                     return response
                 if isinstance(failure, ProtocolError) and not request.is_write:
                     raise failure
@@ -272,9 +301,9 @@ class Transport:
                         raise outcome_forgotten(failure, key) from failure
                     if request.is_write and verdict.outcome == "unknown":
                         raise outcome_unknown(failure, key) from failure
-                    self._preferred = index
+                    self._prefer(index, leader)
                     raise failure
-                self.leave(index)
+                self._leave_failed(index, failure)
                 _check_deadline(failures)
             if all(map(_is_final_check, failures.values())):
                 break  # Only the operator can help, so another round would be in vain.
@@ -322,9 +351,17 @@ class Transport:
         if self.guard:
             await self._suspects.clear(endpoint, self.guard.check_endpoint)
 
-    def _iterate_round(self, only: list[int]) -> Iterator[int]:
+    def _prefer(self, endpoint: int, leader: int | None) -> None:
+        """Start later calls at an endpoint, unless a write has chosen it for being the leader."""
+        if endpoint != leader:
+            self._preferred = endpoint
+
+    def _iterate_round(self, only: list[int], leader: int | None) -> Iterator[int]:
         """Yield each endpoint once. The watchdog may change the preferred one meanwhile."""
         untried = list(only or range(len(self.endpoints)))
+        if leader is not None and leader in untried:
+            untried.remove(leader)
+            yield leader
         while untried:
             yield untried.pop(bisect_left(untried, self._preferred) % len(untried))
 
@@ -394,6 +431,8 @@ class Transport:
         """Send a request, and return its response or raise its problem."""
         trail = current_trail()
         exchange = await self._start(endpoint, request, timeouts)
+        self.last_responder = endpoint
+        self._leader.observe(endpoint, exchange)
         trail.observe(exchange.headers.get("X-Scribe-List"))
         # A failure may be a proxy's, and a node's own reports whether a write was applied.
         is_from_node = exchange.status < 300 or "X-Scribe-Region" in exchange.headers

@@ -99,7 +99,7 @@ class Trust:
         After an untrusted checkpoint, each endpoint must pass `check_endpoint` before it gets a
         proven write.
         """
-        endpoint = self._transport.preferred
+        endpoint = self._transport.last_responder
         try:
             return await self._run_rereading(
                 partial(self._verify_and_pin, seen, consistency, paths)

@@ -57,6 +57,6 @@ async def repeat_until_proven[T](
 
         attempts.may_be_applied = True
         attempts.start_age()
-        transport.leave(transport.preferred)
+        transport.leave_write_endpoint()
         if not transport.can_retry or not await window.wait():
             raise unproven

@@ -1,4 +1,4 @@
-"""Detects an endpoint that hangs.
+"""Detects an endpoint that hangs, and searches for the leader.
 
 It probes the endpoint instead of timing the request, which may be slow for good reasons. The probes
 run in a thread, also for asyncio, so that they outlive a cancelled call and its event loop.
@@ -17,7 +17,8 @@ from typing import Any
 
 import httpx
 
-from ._io import IO, BlockingIO, Exchange, run, start_thread
+from ._io import IO, BlockingIO, Exchange, OnSocket, run, start_thread
+from ._leader import Leader
 from ._route import Route
 
 _PROBE_INTERVAL = 1.0  # the silence that causes a probe, and the timeout of the probe
@@ -79,16 +80,19 @@ class _Flight:
 class Watchdog:
     """Abandons the requests to an endpoint that fails a probe while another one responds.
 
-    `on_hang` receives the indexes of both. Safe for concurrent use.
+    `on_hang` receives the indexes of both, and `leader` the response to each probe. Safe for
+    concurrent use.
     """
 
     def __init__(
         self,
         route: Route,
         endpoints: list[httpx.URL],
+        leader: Leader,
         on_hang: Callable[[int, int], None],
     ) -> None:
         self._route, self._endpoints, self._on_hang = route, endpoints, on_hang
+        self._leader = leader
         self._reset()
 
     def _reset(self) -> None:
@@ -96,6 +100,11 @@ class Watchdog:
         self._flights: set[_Flight] = set()
         self._due: dict[int, float] = {}  # the time of the next probe of each awaited endpoint
         self._is_running = False
+        self._search: set[_Flight] = set()  # its probes in flight
+
+    def _reset_if_forked(self) -> None:
+        if self._pid != os.getpid():  # The threads and the requests are the parent's.
+            self._reset()
 
     async def send(self, layer: IO, endpoint: int, request: httpx.Request) -> Exchange:
         """Send a request. Until its exchange is closed, a hang raises HangError."""
@@ -124,8 +133,7 @@ class Watchdog:
         return Exchange(exchange.status, exchange.headers, read, close)
 
     def _begin(self, flight: _Flight) -> None:
-        if self._pid != os.getpid():  # The thread and the requests are the parent's.
-            self._reset()
+        self._reset_if_forked()
         with self._lock:
             self._flights.add(flight)
             self._due.setdefault(flight.endpoint, time.monotonic() + _PROBE_INTERVAL)
@@ -144,9 +152,34 @@ class Watchdog:
         if has_response:
             self._due.pop(flight.endpoint, None)
 
+    def start_search(self, skipped: int) -> None:
+        """Probe all endpoints but one in the background, to learn their roles."""
+        self._reset_if_forked()
+        for endpoint in range(len(self._endpoints)):
+            if endpoint != skipped:
+                flight = _Flight(endpoint)
+                self._search.add(flight)
+                start_thread(partial(self._ask_role, flight), "scribe-search")
+
+    def _ask_role(self, flight: _Flight) -> None:
+        def attach(connection: Any) -> None:
+            flight.attach(connection)
+            if flight.is_abandoned:  # The client was closed before the connection existed.
+                flight.abandon()
+
+        layer = BlockingIO(self._route)
+        try:
+            self._probe(layer, flight.endpoint, attach)
+        finally:
+            self._search.discard(flight)
+            run(layer.close())
+
     def close(self) -> None:
+        self._reset_if_forked()  # A child must not shut down its parent's sockets.
         self._flights.clear()
         self._due.clear()
+        for flight in self._search.copy():
+            flight.abandon()
 
     def _run(self) -> None:
         layer = BlockingIO(self._route)
@@ -194,12 +227,14 @@ class Watchdog:
                 probe(spare)
         return next((found for _ in spares if (found := results.get()) is not None), None)
 
-    def _probe(self, layer: BlockingIO, endpoint: int) -> bool | None:
+    def _probe(self, layer: BlockingIO, endpoint: int, on_socket: OnSocket = None) -> bool | None:
         """Report whether a node is running, or return None after a timeout."""
         timeouts = dict.fromkeys(("connect", "read", "write", "pool"), _PROBE_INTERVAL)
-        request = self._route.build("GET", self._endpoints[endpoint], "/livez", {}, None, timeouts)
+        url = self._endpoints[endpoint]
+        request = self._route.build("GET", url, "/livez", {}, None, timeouts, is_anonymous=True)
         try:
-            exchange = run(layer.send(request))
+            exchange = run(layer.send(request, on_socket))
+            self._leader.observe(endpoint, exchange)
             try:
                 if run(exchange.read()):
                     run(exchange.read())  # Reaching the end keeps the connection.

@@ -61,6 +61,11 @@ export class Exchange {
     this.timer = setTimeout(() => this.abort(new Error(`no response within ${ms} ms`)), ms);
   }
 
+  /** Lets the process exit while the current timeout runs. */
+  unref(): void {
+    this.timer?.unref?.();
+  }
+
   /** Reads the whole body within the timeout. */
   async bytes(limit = MAX_RESPONSE_BYTES): Promise<Bytes> {
     const body = await (this.response.readAll?.(limit) ?? this.readStream(limit));

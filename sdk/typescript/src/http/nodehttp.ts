@@ -39,7 +39,10 @@ export function createAgent(scheme: "http" | "https", options?: object): Agent {
   return { module, pool, nextTurn: () => new Promise((resolve) => setImmediate(resolve)) };
 }
 
-/** Sends a request once, and follows no redirect. `init.headers` must be a plain object. */
+/**
+ * Sends a request once, and follows no redirect. `init.headers` must be a plain object. The process
+ * can exit while it awaits the response to a request of low priority.
+ */
 export async function sendWith(agent: Agent, url: string, init: RequestInit): Promise<NodeReply> {
   const { method, body, signal } = init;
   const headers: Record<string, string> = { ...DEFAULT_HEADERS, ...(init.headers as object) };
@@ -61,6 +64,7 @@ export async function sendWith(agent: Agent, url: string, init: RequestInit): Pr
     headers,
     joinDuplicateHeaders: true,
   });
+  if (init.priority === "low") outgoing.once("socket", (socket) => socket.unref());
   sendings?.recordStart(outgoing);
   onConnected(outgoing, () => sendings?.recordWrite(outgoing));
 
@@ -123,6 +127,7 @@ function onConnected(outgoing: ClientRequest, callback: () => void): void {
     const error = new Error(`no connection within ${CONNECT_MS} ms`);
     outgoing.destroy(Object.assign(error, { code: "ETIMEDOUT", syscall: "connect" }));
   }, CONNECT_MS);
+  timer.unref?.(); // The socket decides whether the process waits.
   const finish = () => {
     clearTimeout(timer);
     callback();

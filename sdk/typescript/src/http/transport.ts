@@ -21,6 +21,7 @@ import { Exchange } from "./exchange.js";
 import type { Fetch, Reply } from "./fetch.js";
 import { checkForm } from "./foreign.js";
 import { Generations, OUTDATED } from "./generations.js";
+import { Leader } from "./leader.js";
 import { type Attempt, type Decision, decide } from "./outcome.js";
 import {
   describeFailure,
@@ -175,6 +176,7 @@ const MAX_RENEWALS = 2;
 const MAX_UNSIGNED_ROUNDS = 32;
 export const MAX_PROBLEM_BYTES = 1 << 20;
 const MIN_RETENTION_SECONDS = 600;
+const CONTROL_PATH = /^\/(?:v1\/admin|cluster)\//;
 
 /** Sends requests: it chooses the endpoint, retries, and abandons endpoints that hang. */
 export class Transport {
@@ -193,6 +195,9 @@ export class Transport {
   /** Whether an archive reader has responded to a linearizable request. */
   hasUsedArchive = false;
   private preferred = 0;
+  private readonly leader = new Leader();
+  /** The endpoint that has given the last response to a call. */
+  lastResponder: string;
   readonly suspects: Suspects;
 
   constructor(
@@ -205,6 +210,7 @@ export class Transport {
     checkArgument(Number.isInteger(attempts) && attempts > 0, "attempts must be 1 or more");
     checkArgument(timeoutMs > 0 && timeoutMs < 2 ** 31, "timeoutMs must be from 1 to 2147483647");
     this.endpoints = [...new Set(endpoints.map(parseEndpoint))];
+    this.lastResponder = this.endpoints[0];
     this.suspects = new Suspects(this.endpoints);
     this.attempts = attempts;
     this.timeoutMs = timeoutMs;
@@ -216,15 +222,18 @@ export class Transport {
         ...init,
         signal,
       });
-      if (this.endpoints.length > 1) this.generations.observe(endpoint, response);
+      if (this.endpoints.length > 1) {
+        this.generations.observe(endpoint, response);
+        this.leader.observe(endpoint, response);
+      }
       return response;
     };
     this.credentials = new Credentials(options.accessKey, send);
     // In a browser, the header would need the permission of a CORS preflight.
     if (!isBrowser()) this.#headers["user-agent"] = toHeaderValue("userAgent", userAgent, 255);
     const headers = { ...this.#headers };
-    this.watchdog = new Watchdog(this.endpoints, (probe) =>
-      this.fetch(probe, "/livez", { headers }),
+    this.watchdog = new Watchdog(this.endpoints, (probe, init) =>
+      this.fetch(probe, "/livez", { ...init, headers }),
     );
     if (needsSignatures) this.#headers["x-scribe-signature"] = "required";
     if (options.accessKey === undefined) return;
@@ -263,14 +272,20 @@ export class Transport {
     let uncertainSince = write?.uncertainSince;
     let [limitedMs, rounds, renewals] = [0, this.attempts, 0];
     let checkpointDueMs: number | undefined; // The end of the wait for a ledger's first checkpoint.
+    const isRouted = context.endpoint === undefined;
+    const leader = isRouted && writesData(request) ? this.findLeader() : undefined;
+    // An endpoint that was named, or chosen for being the leader, does not attract other calls.
+    const prefer = (at: number) => {
+      if (isRouted && at !== leader) this.preferred = at;
+    };
     try {
-      for (let attempt = 0, unsigned = 0, first = this.preferred; ; attempt++) {
+      for (let attempt = 0, unsigned = 0, first = leader ?? this.preferred; ; attempt++) {
         signal?.throwIfAborted();
         const at = context.endpoint ?? again.shift() ?? (first + attempt) % length;
         const guard = request.isProven && this.suspects.has(at) ? this.guard : undefined;
         const obstacle = guard && (await this.suspects.clear(guard, at, context));
         if (request.isOnlyCheck && !obstacle) {
-          this.preferred = at;
+          prefer(at);
           return undefined as T;
         }
 
@@ -288,13 +303,16 @@ export class Transport {
           );
           if (!request.staysOpen) exchange.close();
           this.credentials.markAccepted(presented);
-          this.preferred = at;
+          prefer(at);
           return result;
         } catch (thrown) {
           const error: unknown = exchange.signal.aborted ? exchange.signal.reason : thrown;
           const seen = describeAttempt(exchange, request, error);
           if (upload) exchange.abort(error); // An early response does not end the upload.
           exchange.close();
+          // The response of a rejection has shown whether the endpoint is still the leader.
+          const isRejection = !!exchange.response && error instanceof ServerError;
+          if (!isRejection) this.leader.forget(exchange.endpoint);
 
           const decision = decide({
             ...seen,
@@ -324,7 +342,7 @@ export class Transport {
           if (!canRetry || (isInvalid && !needsReceipt)) throw error;
           if (error instanceof ServerError && context.finalCodes?.includes(error.code)) throw error;
           // Also after a cancellation: the caller may never wait long enough for the watchdog.
-          this.avoid(exchange.endpoint);
+          this.movePreferred(exchange.endpoint);
           signal?.throwIfAborted();
           if (error instanceof RollbackError) throw error;
           failures.set(exchange.endpoint, error);
@@ -369,13 +387,32 @@ export class Transport {
     }
   }
 
-  /** The endpoint that has given the last response, unless calls have left it since. */
-  get current(): string {
-    return this.endpoints[this.preferred];
+  /** Returns the index of the endpoint at which a write of data starts. It may start a search. */
+  chooseWriteEndpoint(): number {
+    return this.findLeader() ?? this.preferred;
+  }
+
+  /** Returns the index of the leader, if it is known. Otherwise it may start a search. */
+  private findLeader(): number | undefined {
+    const { endpoint } = this.leader;
+    if (endpoint) return this.endpoints.indexOf(endpoint);
+
+    if (this.leader.claimSearch()) this.watchdog.startSearch(this.endpoints[this.preferred]);
+    return undefined;
   }
 
   /** Makes the next call start at another endpoint. */
   avoid(endpoint: string): void {
+    this.leader.forget(endpoint);
+    this.movePreferred(endpoint);
+  }
+
+  /** Makes the next write start at another endpoint. */
+  avoidWriteEndpoint(): void {
+    this.avoid(this.leader.endpoint ?? this.endpoints[this.preferred]);
+  }
+
+  private movePreferred(endpoint: string): void {
     if (this.endpoints[this.preferred] !== endpoint) return;
     this.preferred = (this.preferred + 1) % this.endpoints.length;
   }
@@ -425,6 +462,7 @@ export class Transport {
       const send = () => this.fetch(exchange, path, { method, headers, body });
       const response = await (write ? sendings.observe(headers, send) : send());
       exchange.response = response;
+      this.lastResponder = exchange.endpoint;
       if (response.status < 500 && isOutdated()) throw new Error(OUTDATED);
       checkForm(method ?? "GET", path, response);
       exchange.checkBody = (received) => checkForm(method ?? "GET", path, response, received);
@@ -461,6 +499,11 @@ const FETCH_DEFAULTS = { cache: "no-store", duplex: "half" } as const;
 /** Returns the wait after round `n`, counting from 1. */
 export function retryDelay(n: number): number {
   return backoff(n, MIN_BACKOFF_MS, MAX_BACKOFF_MS);
+}
+
+/** Reports whether a request is a write of data, or the check that precedes one. */
+function writesData({ write, isOnlyCheck, path }: Request): boolean {
+  return !!isOnlyCheck || (!!write && !CONTROL_PATH.test(path));
 }
 
 function unavailable(failures: Map<string, unknown>): unknown {

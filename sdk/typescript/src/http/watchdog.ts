@@ -13,13 +13,18 @@ interface Probes {
   latest?: { liveness: Liveness };
 }
 
-/** Detects endpoints that hang. A request that is merely slow keeps its whole timeout. */
+/**
+ * Detects endpoints that hang, and searches for the leader. A request that is merely slow keeps its
+ * whole timeout.
+ */
 export class Watchdog {
   private readonly probes = new Map<string, Probes>();
+  /** The probes of the latest search. */
+  private search: Exchange[] = [];
 
   constructor(
     private readonly endpoints: readonly string[],
-    private readonly getLivez: (probe: Exchange) => Promise<Reply>,
+    private readonly getLivez: (probe: Exchange, init?: RequestInit) => Promise<Reply>,
   ) {}
 
   /**
@@ -51,15 +56,28 @@ export class Watchdog {
     const outdated = probes.latest;
     return probes.mutex.run(async () => {
       if (!probes.latest || probes.latest === outdated)
-        probes.latest = { liveness: await this.sendProbe(endpoint) };
+        probes.latest = { liveness: await this.sendProbe(new Exchange(endpoint, PROBE_MS)) };
       return probes.latest.liveness;
     });
   }
 
-  private async sendProbe(endpoint: string): Promise<Liveness> {
-    const exchange = new Exchange(endpoint, PROBE_MS);
+  /** Probes all endpoints but one in the background, so that `getLivez` sees their roles. */
+  startSearch(skipped: string): void {
+    const others = this.endpoints.filter((endpoint) => endpoint !== skipped);
+    this.search = others.map((endpoint) => new Exchange(endpoint, PROBE_MS));
+    for (const exchange of this.search) {
+      exchange.unref();
+      void this.sendProbe(exchange, { priority: "low" });
+    }
+  }
+
+  endSearch(): void {
+    for (const exchange of this.search.splice(0)) exchange.close();
+  }
+
+  private async sendProbe(exchange: Exchange, init?: RequestInit): Promise<Liveness> {
     try {
-      exchange.response = await this.getLivez(exchange);
+      exchange.response = await this.getLivez(exchange, init);
       await exchange.bytes(1 << 20); // The connection can then be reused.
       return exchange.response.status < 500 ? "responds" : "fails";
     } catch {

@@ -127,7 +127,7 @@ export class Trust {
    */
   async accept(seen: Checkpoint, context: Context, hint?: Hint): Promise<void> {
     const { transport } = this;
-    const endpoint = transport.current;
+    const endpoint = transport.lastResponder;
     try {
       const shortfall = await this.verifyRereading(seen, context, hint);
       if (shortfall) await this.awaitCosigned(seen, shortfall, context);

@@ -43,7 +43,7 @@ export async function repeatUntilProven<T>(
     endMs ??= performance.now() + transport.timeoutMs;
     if (transport.attempts === 1 || performance.now() + waitMs > endMs) throw unproven;
 
-    transport.avoid(transport.current);
+    transport.avoidWriteEndpoint();
     await sleep(waitMs, signal).catch(() => undefined);
     if (signal?.aborted) throw unproven;
   }

@@ -199,7 +199,7 @@ export class Transfers {
     const { transport } = ledger;
     // The signal ends with the group, so nothing remains to be closed.
     const failures = new Failures(transport, signal);
-    const oneAttempt = { signal, endpoint: transport.endpoints.indexOf(transport.current) };
+    const oneAttempt = { signal, endpoint: transport.chooseWriteEndpoint() };
     return toLists(submissions).flatMap((list) => {
       if (list.length === 1) return Promise.resolve(undefined);
       // The calls have no order, so a rejected one need not keep another from being declined.
