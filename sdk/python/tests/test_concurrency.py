@@ -400,12 +400,13 @@ def test_ending_a_watch_closes_its_connection(ending: str) -> None:
             assert served.result() == b""
 
 
-def test_first_calls_import_nothing(node: Node, prefix: str) -> None:
+def test_first_calls_import_only_what_a_fork_waits_for(node: Node, prefix: str) -> None:
     """A child that is forked during another thread's import would wait for it forever."""
     script = f"""
-import sys
+import os, sys
 from scribe_ledger import Add, Client
 client = Client({node.url!r}, verify={node.verifier_key!r})
+if not os.fork(): os._exit(0)
 loaded = set(sys.modules)
 client.transfer({prefix!r}, [Add({prefix!r} + "a", -1), Add({prefix!r} + "b", 1)])
 list(client.range({prefix!r}))

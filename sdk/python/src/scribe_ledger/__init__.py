@@ -7,10 +7,11 @@
 The guide is docs/guides/python.md in the Scribe Ledger repository.
 """
 
-from ._accounts import Unit
+import types
+
+from . import _lazy
 from ._async_client import AsyncClient
 from ._client import Client, Transaction, Writer
-from ._erasure_receipt import NotErasedError
 from ._errors import (
     AddRejectedError,
     ClientTooOldError,
@@ -42,22 +43,7 @@ from ._errors import (
     UnwitnessedError,
     VerificationError,
 )
-from ._evidence import check_evidence, evidence_html, evidence_key, fingerprint
-from ._expiry import Expiry, ExpiryPreview, TenantExpiry
-from ._log_handler import LogHandler
-from ._offline import (
-    check_checkpoint,
-    check_consistency,
-    check_erasure_receipt,
-    check_history,
-    check_latest,
-    check_policy,
-    check_proof,
-    check_range,
-)
 from ._operations import Add, Check, Delete, Operation, Put
-from ._plaintext_error import PlaintextError
-from ._posted import OpenHold, PostedLine
 from ._results import (
     Audited,
     Batch,
@@ -85,21 +71,38 @@ from ._results import (
     TransactionResult,
     TransferResult,
 )
-from ._statement import StatementLine
 from ._streams import ValueStream
-from ._tenants import Retention, Tenant, TenantClosure
-from ._terms import Terms, TermsResult, parse_account_terms
 from ._time_limit import deadline
 from ._transaction import AsyncTransaction
-from ._transfer_parser import (
+from ._writer import AsyncWriter
+lazy from ._accounts import Unit
+lazy from ._erasure_receipt import NotErasedError
+lazy from ._evidence import check_evidence, evidence_html, evidence_key, fingerprint
+lazy from ._expiry import Expiry, ExpiryPreview, TenantExpiry
+lazy from ._log_handler import LogHandler
+lazy from ._offline import (
+    check_checkpoint,
+    check_consistency,
+    check_erasure_receipt,
+    check_history,
+    check_latest,
+    check_policy,
+    check_proof,
+    check_range,
+)
+lazy from ._plaintext_error import PlaintextError
+lazy from ._posted import OpenHold, PostedLine
+lazy from ._statement import StatementLine
+lazy from ._tenants import Retention, Tenant, TenantClosure
+lazy from ._terms import Terms, TermsResult, parse_account_terms
+lazy from ._transfer_parser import (
     HoldStep,
     RecordedAdd,
     RecordedSweep,
     TransferRecord,
     parse_transfer_record,
 )
-from ._transfer_records import Capture, Increase, Reserve, Sweep, Transfer, Void
-from ._writer import AsyncWriter
+lazy from ._transfer_records import Capture, Increase, Reserve, Sweep, Transfer, Void
 
 __all__ = [
     "Add",
@@ -210,6 +213,7 @@ __all__ = [
     "parse_transfer_record",
 ]
 
-# Tracebacks and pickles name the public module.
+# The names that are imported lazily have this decorator where they are defined.
 for _name in __all__:
-    globals()[_name].__module__ = __name__
+    if not isinstance(globals()[_name], types.LazyImportType):
+        _lazy.public(globals()[_name])

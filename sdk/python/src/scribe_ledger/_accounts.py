@@ -11,6 +11,7 @@ from ._calls import Call
 from ._consistency import LINEARIZABLE
 from ._encoding import Key, parse_time
 from ._errors import require
+from ._lazy import public
 from ._operations import Add, check_int128, encode_json
 from ._own_writes import Pending
 from ._proofs.record import PUT, Record
@@ -27,6 +28,7 @@ type Limit = Bound | Literal["rules"]
 _MAX_SCALE = 38
 
 
+@public
 @dataclass(frozen=True, slots=True)
 class Unit(Serializable):
     """The unit of an account. With a `scale` of 2, the amount 1250 is printed as 12.50.

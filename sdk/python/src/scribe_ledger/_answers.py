@@ -1,7 +1,6 @@
 """Fetches signed answers, and applies the rules for a client."""
 
 from ._access import Access
-from ._answer_log import AnswerLog
 from ._consistency import LINEARIZABLE, Consistency
 from ._errors import (
     CannotSignError,
@@ -32,6 +31,7 @@ from ._retired import repeat_if_retired
 from ._state_prover import HeldView
 from ._trust import Trust
 from ._wire import Request, position_header
+lazy from ._answer_log import AnswerLog
 
 _ROUTE = "/v1/proof/answer"
 WITH_VALUES = _ROUTE + "?values=1"  # a target of `fetch`

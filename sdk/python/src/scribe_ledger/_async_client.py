@@ -8,10 +8,6 @@ from itertools import islice
 from typing import Any
 
 from ._access import excusing_replacement
-from ._accounts import Change, Limit, Unit, change_terms, fetch_unit, to_limits
-from ._answer_log import AnswerLog
-from ._audits import add_confirmation, check_audited
-from ._complete import Omissions, require_complete
 from ._consistency import LINEARIZABLE, Consistency
 from ._credentials import DEFAULT_ENDPOINT, Credentials, parse_endpoints
 from ._encoding import (
@@ -29,30 +25,12 @@ from ._encoding import (
     to_bytes,
     to_seconds,
 )
-from ._erasure_receipt import require_erasure
-from ._evidence_request import Form, request_evidence, request_index_evidence
-from ._expiry import Expiry, expire, resume_expiry
 from ._given_keys import GivenKeys, Verify
-from ._indexes import (
-    Equal,
-    IndexValue,
-    OnCoverage,
-    add_index,
-    drop_index,
-    list_indexes,
-    rebuild_index,
-    to_search,
-    warn_if_incomplete,
-)
 from ._io import IO, AsyncIO
-from ._key_chain import add_key_chain
+from ._lazy import component
 from ._operations import NO_JSON, Add, Delete, Operation, Put
-from ._paging import list_history, list_query, list_range
-from ._plaintext_error import require_no_plaintext
-from ._posted import OpenHold, PostedLine, read_open_holds, read_posted_lines
 from ._proof_choice import ProofOptions
 from ._proof_fetcher import ProofFetcher
-from ._proofs.audit import load_auditor
 from ._proofs.policy import Policy
 from ._reads import Entries, Listing, Reads, StartList, take
 from ._results import (
@@ -74,16 +52,43 @@ from ._results import (
 from ._retired import repeat_if_retired
 from ._route import Route
 from ._stale_reads import Bound, StaleReads
-from ._statefile import StateFile
-from ._statement import StatementLine, Statements
 from ._streams import Source, Spool, ValueStream
-from ._subject_records import OnSkip, read_plaintext_keys, read_records
 from ._subjects import Subjects, to_target
-from ._tenants import KeyRole, Tenant, TenantClosure, Tenants
-from ._terms import TermsResult
 from ._transaction import AsyncTransaction, transact
-from ._transfer_outcomes import Outcomes
-from ._transfer_records import (
+from ._transport import Transport
+from ._trust import Trust
+from ._verification import Verification
+from ._writer import AsyncWriter, OnResult, flush_writers
+lazy from ._accounts import Change, Limit, Unit, change_terms, fetch_unit, to_limits
+lazy from ._answer_log import AnswerLog
+lazy from ._audits import add_confirmation, check_audited
+lazy from ._complete import Omissions, require_complete
+lazy from ._erasure_receipt import require_erasure
+lazy from ._evidence_request import Form, request_evidence, request_index_evidence
+lazy from ._expiry import Expiry, expire, resume_expiry
+lazy from ._indexes import (
+    Equal,
+    IndexValue,
+    OnCoverage,
+    add_index,
+    drop_index,
+    list_indexes,
+    rebuild_index,
+    to_search,
+    warn_if_incomplete,
+)
+lazy from ._key_chain import add_key_chain
+lazy from ._paging import list_history, list_query, list_range
+lazy from ._plaintext_error import require_no_plaintext
+lazy from ._posted import OpenHold, PostedLine, read_open_holds, read_posted_lines
+lazy from ._proofs.audit import load_auditor
+lazy from ._statefile import StateFile
+lazy from ._statement import StatementLine, Statements
+lazy from ._subject_records import OnSkip, read_plaintext_keys, read_records
+lazy from ._tenants import KeyRole, Tenant, TenantClosure, Tenants
+lazy from ._terms import TermsResult
+lazy from ._transfer_outcomes import Outcomes
+lazy from ._transfer_records import (
     Capture,
     Increase,
     Reserve,
@@ -93,13 +98,9 @@ from ._transfer_records import (
     TransferRequest,
     Void,
 )
-from ._transfers import MAX_TRANSFERS, Transfers
-from ._transport import Transport
-from ._trust import Trust
-from ._verification import Verification
-from ._watch import ErasureCallbacks, OnErasure, flatten
-from ._writer import AsyncWriter, OnResult, flush_writers
-from ._writes import Writes
+lazy from ._transfers import MAX_TRANSFERS, Transfers
+lazy from ._watch import ErasureCallbacks, OnErasure, flatten
+lazy from ._writes import Writes
 
 
 class AsyncClient:
@@ -195,21 +196,30 @@ class AsyncClient:
             )
         self._verified = verified
         self._reads = verified.reads if verified else Reads(transport)
-        self._statements = Statements(
-            transport, self._reads, verified.statements if verified else None
-        )
         self._stale = StaleReads(verified.signed_times if verified else None)
-        self._tenants = Tenants(transport)
-        self._writes = Writes(
-            transport,
-            verified.writes if verified else None,
-            commit_adds=commit_adds,
-            prove_writes=prove_writes,
+        self._commit_adds, self._prove_writes = commit_adds, prove_writes
+
+    @component
+    def _statements(self) -> Statements:
+        checks = self._verified.statements if self._verified else None
+        return Statements(self._transport, self._reads, checks)
+
+    @component
+    def _tenants(self) -> Tenants:
+        return Tenants(self._transport)
+
+    @component
+    def _writes(self) -> Writes:
+        checks = self._verified.writes if self._verified else None
+        return Writes(
+            self._transport, checks, commit_adds=self._commit_adds, prove_writes=self._prove_writes
         )
-        outcomes = Outcomes(transport, self._reads, verified.amounts if verified else None)
-        self._transfers = Transfers(
-            self._writes, verified.transfers if verified else None, outcomes
-        )
+
+    @component
+    def _transfers(self) -> Transfers:
+        verified = self._verified
+        outcomes = Outcomes(self._transport, self._reads, verified.amounts if verified else None)
+        return Transfers(self._writes, verified.transfers if verified else None, outcomes)
 
     async def __aenter__(self) -> AsyncClient:
         return self

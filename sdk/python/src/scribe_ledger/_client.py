@@ -3,9 +3,10 @@
 import functools
 import inspect
 import sys
+from annotationlib import Format
 from collections.abc import AsyncGenerator, Awaitable, Callable, Generator, Iterable, Mapping
 from datetime import timedelta
-from types import GenericAlias, TracebackType
+from types import FunctionType, GenericAlias, TracebackType
 from typing import Any, Concatenate, get_args
 
 from ._async_client import AsyncClient
@@ -31,11 +32,18 @@ def _blocking[**P, T](
 def _iterating[**P, T](
     method: Callable[Concatenate[Any, P], AsyncGenerator[T]],
 ) -> Callable[Concatenate[Any, P], Generator[T]]:
-    wrapper = _wrap(method, _iterate)
-    signature = inspect.signature(method)
-    returns = GenericAlias(Generator, get_args(signature.return_annotation))
-    vars(wrapper)["__signature__"] = signature.replace(return_annotation=returns)
-    return wrapper
+    def annotate(format: int) -> dict[str, Any]:
+        if format != Format.VALUE:
+            raise NotImplementedError
+        annotations = method.__annotations__
+        return annotations | {"return": GenericAlias(Generator, get_args(annotations["return"]))}
+
+    # The signature is that of a copy, whose annotations are evaluated on demand. Evaluating them
+    # now would resolve their lazy imports.
+    copy = FunctionType(method.__code__, method.__globals__, closure=method.__closure__)
+    copy.__defaults__, copy.__kwdefaults__ = method.__defaults__, method.__kwdefaults__
+    copy.__annotate__ = annotate
+    return _wrap(copy, _iterate)
 
 
 def _wrap[**P, T](

@@ -10,7 +10,6 @@ from ._consistency import Consistency
 from ._errors import ServerError, UnavailableError, require
 from ._proofs.document import parse_document
 from ._proofs.envelope import SubjectClaim
-from ._proofs.erasure import Status, take_statuses
 from ._proofs.expiry import is_expiry
 from ._proofs.record import Record
 from ._recent import Recent
@@ -18,6 +17,7 @@ from ._results import Checkpoint
 from ._transport import Transport
 from ._trust import Trust
 from ._wire import Request
+lazy from ._proofs.erasure import Status, take_statuses
 
 _SUBJECTS_PER_REQUEST = 1000
 _REMEMBERED_SUBJECTS = 16_384

@@ -1,9 +1,11 @@
 """Decides whether a verified receipt shows the erasure of a person."""
 
 from ._errors import ScribeError
+from ._lazy import public
 from ._results import ErasureReceipt
 
 
+@public
 class NotErasedError(ScribeError):
     """A receipt is genuine, but shows only an expiry or a pending erasure.
 

@@ -12,6 +12,7 @@ from ._complete import require_complete
 from ._encoding import FileName, KeyRange, decode_key, from_micros
 from ._errors import InconclusiveError, VerificationError, require, too_old_for
 from ._given_keys import Verify, load_verifiers
+from ._lazy import public
 from ._offline import Saved
 from ._proofs.audit import find_confirmation, load_auditor
 from ._proofs.document import parse_document
@@ -33,6 +34,7 @@ _PAGE_VERSION = re.compile('<meta name="scribe-page" content="([0-9]{1,4})"')
 _JSON_FORM = re.compile(r"[ \t\r\n]*\{")
 
 
+@public
 def check_evidence(
     file: Saved, verify: Verify, *, auditor: FileName | None = None, allow_incomplete: bool = False
 ) -> EvidenceFile:
@@ -64,6 +66,7 @@ def check_evidence(
     return replace(checked, confirmed=confirmed)
 
 
+@public
 def evidence_html(evidence: EvidenceFile) -> str:
     """Return the HTML form: one page that verifies and shows the evidence. Save it as UTF-8."""
     template, document = _read_resource("evidence_page.html"), evidence.json.strip()
@@ -73,11 +76,13 @@ def evidence_html(evidence: EvidenceFile) -> str:
     return template.replace(_OPEN, _OPEN + document.replace("<", _ESCAPE), 1)
 
 
+@public
 def evidence_key(file: Saved) -> str:
     """Return the verifier key that an evidence file names. A forged file names the forger's key."""
     return take_format_and_key(parse_document(_extract_document(file)))[1].text
 
 
+@public
 def fingerprint(key: Verify) -> str:
     """Return the SHA-256 of a verifier key in hex, by which people compare keys."""
     verifier, *others = set(load_verifiers(key))

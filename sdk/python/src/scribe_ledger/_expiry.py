@@ -3,6 +3,7 @@
 from dataclasses import dataclass
 
 from ._admin import Fields, change, check_name, omit_empty, parse_remains, sum_counts, unite_ids
+from ._lazy import public
 from ._results import Remains
 from ._serializable import Serializable
 from ._transport import Transport
@@ -11,6 +12,7 @@ from ._wire import parse_uint, parsing
 _EXPIRY = "/v1/admin/expiry"
 
 
+@public
 @dataclass(frozen=True, slots=True)
 class ExpiryPreview(Serializable):
     """Counts the readable values that would expire now, and those that will expire later.
@@ -24,6 +26,7 @@ class ExpiryPreview(Serializable):
     later_current: int
 
 
+@public
 @dataclass(frozen=True, slots=True)
 class TenantExpiry(Serializable):
     """What `expire` has done for one tenant, and what remains readable.
@@ -49,6 +52,7 @@ class TenantExpiry(Serializable):
     remains: Remains | None
 
 
+@public
 @dataclass(frozen=True, slots=True)
 class Expiry(Serializable):
     """The result of `expire`, as the server reports it.

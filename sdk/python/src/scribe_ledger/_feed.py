@@ -15,13 +15,13 @@ from ._errors import (
     require,
 )
 from ._proof_choice import Choice
-from ._proofs.erasure import check_status
 from ._proofs.expiry import is_expiry
 from ._proofs.record import Record
 from ._reads import Listing
 from ._results import Checkpoint, Entry, Erasure
 from ._subjects import Subjects
 from ._values import check_entry
+lazy from ._proofs.erasure import check_status
 
 
 class Run(NamedTuple):

@@ -7,7 +7,6 @@ an event loop. Within `run_blocking`, so do those of `AsyncIO`.
 Both use httpx transports directly, which follow no redirect and read no proxy variable.
 """
 
-import asyncio
 import importlib
 import math
 import os
@@ -19,6 +18,7 @@ from contextlib import AbstractAsyncContextManager, suppress
 from contextvars import ContextVar
 from functools import lru_cache
 from typing import Any, NamedTuple, Protocol, cast
+lazy import asyncio
 
 import httpx
 

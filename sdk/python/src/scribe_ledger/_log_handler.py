@@ -10,7 +10,8 @@ from ._client import Client
 from ._errors import ScribeError, UnavailableError, UnprovenWriteError
 from ._fork import STATE_LOCK
 from ._io import run
-from ._log import LOGGER_NAME, is_unmarked, mark_feedback
+from ._lazy import public
+from ._log import LOGGER_NAME, is_unmarked
 from ._operations import Operation, Put
 from ._write_buffer import Result, WriteBuffer
 from ._writer import AsyncWriter, is_exiting, is_independent_record
@@ -22,9 +23,8 @@ _FLUSH_INTERVAL = 1.0  # seconds
 _FLUSH_SECONDS = 20.0  # the longest that a flush keeps its caller
 _MAX_WAITING_BYTES = 32 << 20
 
-mark_feedback(is_independent_record)
 
-
+@public
 class LogHandler(logging.Handler):
     """Stores each record as a JSON document under a new key that starts with `prefix`.
 
@@ -111,12 +111,14 @@ class _LogBuffer(WriteBuffer):
 class _LogWriter(AsyncWriter):
     """A writer whose callers can neither wait for an outage nor repeat a call."""
 
-    _buffer_kind = _LogBuffer
     _buffer: _LogBuffer
 
     def __init__(self, writes: Writes) -> None:
         super().__init__(writes, None, _FLUSH_INTERVAL)
         self._is_for_logging = True
+
+    def _create_buffer(self) -> WriteBuffer:
+        return _LogBuffer(self._writes)
 
     def enqueue(self, op: Operation) -> None:
         self._reset_after_fork()

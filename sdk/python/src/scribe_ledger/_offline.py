@@ -23,6 +23,7 @@ from ._encoding import (
 from ._erasure_receipt import require_erasure
 from ._errors import UnprovableError, VerificationError, require
 from ._given_keys import Verify, load_verifiers
+from ._lazy import public
 from ._proofs import erasure, inclusion, merkle, ranges, versions
 from ._proofs.chain import Page
 from ._proofs.envelope import NO_SUBJECT, SubjectClaim
@@ -36,6 +37,7 @@ Saved = str | bytes | os.PathLike[str]
 _MAX_PROOF_BYTES = 128 << 20  # the largest page, in UTF-16
 
 
+@public
 def check_proof(
     proof: Saved,
     verify: Verify,
@@ -65,6 +67,7 @@ def check_proof(
     return record.to_entry(value, Proven("inclusion", checkpoint))
 
 
+@public
 def check_erasure_receipt(receipt: Saved, verify: Verify) -> ErasureReceipt:
     """Check a receipt of erasure. Compare its subject with the one that you expect.
 
@@ -75,6 +78,7 @@ def check_erasure_receipt(receipt: Saved, verify: Verify) -> ErasureReceipt:
     return require_erasure(checked)
 
 
+@public
 def check_latest(proof: Saved, verify: Verify, key: Key, *, min_size: int = 0) -> Evidence:
     """Check a response from /v1/proof/latest. The result has the key's newest version, if any.
 
@@ -86,6 +90,7 @@ def check_latest(proof: Saved, verify: Verify, key: Key, *, min_size: int = 0) -
     return Evidence(entries, page.checkpoint, page.as_of)
 
 
+@public
 def check_history(
     proof: Saved, verify: Verify, key: Key, *, as_of: AsOf = None, min_size: int = 0
 ) -> Evidence:
@@ -96,6 +101,7 @@ def check_history(
     return Evidence(entries, page.checkpoint, page.as_of, from_seq=page.from_seq)
 
 
+@public
 def check_range(
     proof: Saved,
     verify: Verify,
@@ -118,6 +124,7 @@ def check_range(
     return Evidence(entries, page.checkpoint, page.as_of, next_start=next_start)
 
 
+@public
 def check_checkpoint(note: Saved, verify: Verify) -> Checkpoint:
     """Check the signature of a response from /checkpoint."""
     checkpoint = parse_checkpoint(_load(note))
@@ -125,12 +132,14 @@ def check_checkpoint(note: Saved, verify: Verify) -> Checkpoint:
     return checkpoint
 
 
+@public
 def check_policy(checkpoint: Checkpoint, policy: FileName) -> None:
     """Check the `checkpoint` of a verified result against a witness policy, as text or a `Path`."""
     if shortfall := Policy(policy).find_shortfall(checkpoint):
         raise shortfall
 
 
+@public
 def check_consistency(proof: Saved, older: Checkpoint, newer: Checkpoint) -> None:
     """Check a response from /v1/proof/consistency: newer only appends entries to older."""
     require(older.origin == newer.origin, "the checkpoints are of different ledgers")

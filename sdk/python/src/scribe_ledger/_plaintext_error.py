@@ -1,10 +1,12 @@
 """Fails an erasure or a closing that leaves versions in plaintext."""
 
 from ._errors import ScribeError
+from ._lazy import public
 from ._results import ErasureReceipt, Plaintext
 from ._tenants import TenantClosure
 
 
+@public
 class PlaintextError(ScribeError):
     """An erasure or a closing has taken effect, but leaves versions in plaintext, or may.
 

@@ -12,6 +12,7 @@ from ._consistency import LINEARIZABLE
 from ._encoding import MAX_KEY_BYTES, decode_key
 from ._errors import InconclusiveError
 from ._json_values import parse_plain_json
+from ._lazy import public
 from ._reads import Listing, Reads
 from ._results import Entry, Proven
 from ._serializable import Serializable
@@ -32,6 +33,7 @@ _WITH_RESERVATIONS = WITH_VALUES + "&reservations=1"
 _MIN_PAGE_VERSIONS = 50
 
 
+@public
 @dataclass(frozen=True, slots=True)
 class PostedLine(Serializable):
     """One change of an account's posted balance, which includes the money on hold.
@@ -61,6 +63,7 @@ class PostedLine(Serializable):
     proven: Proven | None = field(default=None, repr=False, compare=False)
 
 
+@public
 @dataclass(frozen=True, slots=True)
 class OpenHold(Serializable):
     """A hold that has `amount` left. The other attributes are those of its reservation."""

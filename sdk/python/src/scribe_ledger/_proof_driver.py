@@ -18,7 +18,6 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 
 from ._access import Access
-from ._answer_log import UNLIMITED, AnswerLog
 from ._consistency import Consistency
 from ._errors import CannotSignError, ProofDeniedError, ScribeError
 from ._proof_choice import (
@@ -32,6 +31,7 @@ from ._proof_choice import (
     choose_proof,
 )
 from ._trust import Trust
+lazy from ._answer_log import UNLIMITED, AnswerLog
 
 _PAUSE = 60  # seconds for which an access key with neighbor proofs uses them, if no member signs
 

@@ -14,17 +14,13 @@ from ._consistency import LINEARIZABLE, Consistency
 from ._cursor import Continuation
 from ._encoding import AsOf, KeyRange, seq_after
 from ._errors import InconclusiveError, ScribeError, ServerError, UnprovableError, require
-from ._filter import apply_filter, compile_selector, without_filter
-from ._history_hints import prove_oldest_first, skip_later_versions, with_skipped_versions
 from ._inclusion_prover import InclusionProver
-from ._indexes import OnCoverage
 from ._key_prover import KeyProver
 from ._proof_choice import Choice, ReadPoint, point_of
 from ._proof_driver import Declined, ProofDriver
 from ._proofs.binary import Question, Search
 from ._proofs.record import PUT, Record, format_position
 from ._proven_changes import ProvenChanges
-from ._proven_queries import ProvenQueries
 from ._proven_ranges import ProvenRanges
 from ._reads import Entries, Listing, Reads, Snapshot
 from ._results import Entry, check_readable
@@ -35,8 +31,12 @@ from ._subjects import Subjects
 from ._transport import Transport
 from ._unreadable import UnreadableValues
 from ._values import MISSING_KEY_CODES, check_read, join_values, read_value, to_value
-from ._watch import ErasureCallbacks, Events, watch
 from ._wire import ANY_BYTES, Params
+lazy from ._filter import apply_filter, compile_selector, without_filter
+lazy from ._history_hints import prove_oldest_first, skip_later_versions, with_skipped_versions
+lazy from ._indexes import OnCoverage
+lazy from ._proven_queries import ProvenQueries
+lazy from ._watch import ErasureCallbacks, Events, watch
 
 _LARGE_VALUE_BYTES = 32 << 10
 
@@ -52,7 +52,7 @@ class ProvenReads(Reads):
         keys: KeyProver,
         sizes: SizeProver,
         ranges: ProvenRanges,
-        queries: ProvenQueries,
+        get_queries: Callable[[], ProvenQueries],
         changes: ProvenChanges,
         subjects: Subjects,
     ) -> None:
@@ -62,7 +62,7 @@ class ProvenReads(Reads):
         self._keys = keys
         self._sizes = sizes
         self._ranges = ranges
-        self._queries = queries
+        self._get_queries = get_queries
         self._changes = changes
         self._subjects = subjects
 
@@ -173,7 +173,7 @@ class ProvenReads(Reads):
         page = without_filter(listing)
         limit, values = page.first_page_size, not page.keys_only
         question = Question(as_of, search=search, limit=limit, reverse=reverse, values=values)
-        entries = self._queries.read(question, page.needed, on_coverage, consistency)
+        entries = self._get_queries().read(question, page.needed, on_coverage, consistency)
         return apply_filter(self._transport, self._excuse(entries), listing, consistency)
 
     def entries(

@@ -14,14 +14,12 @@ from ._consistency import LINEARIZABLE, Consistency
 from ._cursor import PAGE, Trail, current_trail
 from ._encoding import AsOf, KeyRange, check_int, check_time, decode_key, parse_time
 from ._errors import ErasedError, NotFoundError, ProtocolError, erased_error
-from ._indexes import OnCoverage, parse_coverage, search_params
 from ._proofs.binary import Search
 from ._proofs.record import Record
 from ._results import Entry
 from ._streams import MAX_VALUE_BYTES, Spool
 from ._transport import Transport
 from ._unreadable import UnreadableValues
-from ._watch import ErasureCallbacks, Events, watch
 from ._wire import (
     ANY_BYTES,
     MAX_RESPONSE_BYTES,
@@ -34,6 +32,8 @@ from ._wire import (
     parsing,
     position_header,
 )
+lazy from ._indexes import OnCoverage, parse_coverage, search_params
+lazy from ._watch import ErasureCallbacks, Events, watch
 
 type Entries = AsyncGenerator[Entry]
 # Starts a list whose arguments have been checked.

@@ -9,13 +9,13 @@ from ._errors import UnprovableError, require
 from ._proof_choice import Choice
 from ._proof_fetcher import ProofFetcher
 from ._proofs.ranges import RangePage, check_range, select_newest
-from ._proofs.versions import HistoryPage, LatestPage, check_history, check_latest
 from ._records import Records
 from ._retired import repeat_if_retired
 from ._selected import Newest, Pages, Selected, Versions
 from ._trust import Trust
 from ._trust_trees import link_sizes
 from ._wire import Params, as_of_param
+lazy from ._proofs.versions import HistoryPage, LatestPage, check_history, check_latest
 
 
 class SegmentProver:

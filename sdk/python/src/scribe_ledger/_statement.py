@@ -12,6 +12,7 @@ from ._balances import parse_balance
 from ._consistency import LINEARIZABLE
 from ._encoding import AsOf
 from ._errors import ServerError, require
+from ._lazy import public
 from ._operations import INT128
 from ._proof_choice import INCLUSION
 from ._proof_fetcher import MAX_PROOF_BYTES
@@ -33,6 +34,7 @@ from ._wire import Request
 PAGE_LINES = _MAX_BATCH = 100
 
 
+@public
 @dataclass(frozen=True, slots=True)
 class StatementLine(Serializable):
     """One change of a balance. `entry` is the version of the account.

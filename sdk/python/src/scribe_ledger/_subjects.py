@@ -7,7 +7,6 @@ from contextlib import aclosing
 from dataclasses import replace
 from typing import Any
 
-from ._admin import fetch_pages, parse_optional_time, parse_remains
 from ._consistency import LINEARIZABLE, Consistency
 from ._encoding import check_subject
 from ._erasure_prover import ErasureProver
@@ -20,10 +19,8 @@ from ._errors import (
     require,
 )
 from ._log import warn
-from ._plaintext import finish_plaintext_search
 from ._proof_fetcher import ProofFetcher
 from ._proofs.envelope import SubjectClaim
-from ._proofs.erasure import check_erased, check_receipt
 from ._proofs.expiry import is_expiry, was_erased
 from ._proofs.record import Record
 from ._results import Entry, Erasure, ErasureReceipt, Namesake, Namesakes, SubjectStatus
@@ -31,6 +28,9 @@ from ._retired import repeat_if_retired
 from ._transport import Transport
 from ._trust import Trust
 from ._wire import Request, parse_uint, parsing
+lazy from ._admin import fetch_pages, parse_optional_time, parse_remains
+lazy from ._plaintext import finish_plaintext_search
+lazy from ._proofs.erasure import check_erased, check_receipt
 
 _SUBJECTS = "/v1/admin/subjects"
 _MAX_RECEIPT_BYTES = 1 << 20

@@ -24,6 +24,7 @@ from ._admin import (
 )
 from ._encoding import check_int, check_time, format_time
 from ._errors import OutcomeUnknownError, ServerError
+from ._lazy import public
 from ._plaintext import get_plaintext_part, merge_plaintext
 from ._results import Plaintext, Remains
 from ._serializable import Serializable
@@ -35,6 +36,7 @@ KeyRole = Literal["reader", "writer", "auditor", "expirer"]
 _TENANTS, _KEYS = "/v1/admin/tenants", "/v1/admin/keys"
 
 
+@public
 @dataclass(frozen=True, slots=True)
 class Retention(Serializable):
     """How long a tenant's values stay readable.
@@ -55,6 +57,7 @@ class Retention(Serializable):
     overdue: bool
 
 
+@public
 @dataclass(frozen=True, slots=True)
 class Tenant(Serializable):
     """A tenant, as the server describes it.
@@ -75,6 +78,7 @@ class Tenant(Serializable):
     retention: Retention | None = None
 
 
+@public
 @dataclass(frozen=True, slots=True)
 class TenantClosure(Serializable):
     """What `close_tenant` has erased, and what remains readable, as the server reports it.

@@ -4,6 +4,7 @@ import re
 from dataclasses import dataclass, field
 from typing import Literal, cast
 
+from ._lazy import public
 from ._operations import BALANCE_TYPE, INT128
 from ._results import Entry, Proven
 from ._serializable import Serializable
@@ -18,6 +19,7 @@ _WITH_TERMS = re.compile(
 )
 
 
+@public
 @dataclass(frozen=True, slots=True)
 class Terms(Serializable):
     """An account's own bounds and its state.
@@ -30,6 +32,7 @@ class Terms(Serializable):
     state: State = "open"
 
 
+@public
 @dataclass(frozen=True, slots=True)
 class TermsResult(Serializable):
     """An account after the change of its terms in the entry `seq`."""
@@ -40,6 +43,7 @@ class TermsResult(Serializable):
     proven: Proven | None = field(default=None, repr=False)
 
 
+@public
 def parse_account_terms(entry: Entry) -> Terms:
     """Return the terms of an account's version. They are proven if the entry is."""
     return Terms() if entry.subject_id else parse_terms(entry.content_type)

@@ -6,10 +6,7 @@ from contextlib import contextmanager
 from datetime import UTC, datetime
 from typing import Any
 
-from ._balances import Sum, balance_after, find_violation, parse_balance
-from ._calls import Call
 from ._consistency import LINEARIZABLE
-from ._earlier_commit import prove_earlier_commit
 from ._encoding import Key, KeyRange, Value, decode_key, encode_key, encode_keys
 from ._errors import (
     AddRejectedError,
@@ -35,9 +32,12 @@ from ._operations import (
 )
 from ._reads import Entries, Listing, Reads, Snapshot, take
 from ._results import Entry, TransactionResult, check_readable
-from ._terms import Terms, parse_account_terms
 from ._transport import backoff
-from ._writes import Writes
+lazy from ._balances import Sum, balance_after, find_violation, parse_balance
+lazy from ._calls import Call
+lazy from ._earlier_commit import prove_earlier_commit
+lazy from ._terms import Terms, parse_account_terms
+lazy from ._writes import Writes
 
 _CONFLICTS = "precondition_failed", "key_not_found", "history_changed", "value_erased"
 

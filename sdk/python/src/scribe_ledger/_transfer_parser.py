@@ -5,6 +5,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any, Literal
 
 from ._json_values import parse_plain_json, parse_strict_json
+from ._lazy import public
 from ._operations import INT128
 from ._results import DeclineReason, Entry
 from ._serializable import Serializable
@@ -30,6 +31,7 @@ _SHORTEST_INTEGER = re.compile(r"0|-?[1-9][0-9]{0,38}")
 type HoldAction = Literal["reserve", "increase", "capture", "void"]
 
 
+@public
 @dataclass(frozen=True, slots=True)
 class RecordedAdd(Serializable):
     """An add, as the record of its transfer states it."""
@@ -48,6 +50,7 @@ class RecordedAdd(Serializable):
         return not is_too_low and not is_too_high
 
 
+@public
 @dataclass(frozen=True, slots=True)
 class HoldStep(Serializable):
     """Marks a record as a step of a hold.
@@ -61,6 +64,7 @@ class HoldStep(Serializable):
     step: str | None = None
 
 
+@public
 @dataclass(frozen=True, slots=True)
 class RecordedSweep(Serializable):
     """Marks a record as a sweep, whose amount is that of the record's second add."""
@@ -68,6 +72,7 @@ class RecordedSweep(Serializable):
     up_to: int | None = None
 
 
+@public
 @dataclass(frozen=True, slots=True)
 class TransferRecord(Serializable):
     """A valid record. Only a decline has a `reason`, and only a step of a hold has `hold`.
@@ -92,6 +97,7 @@ class TransferRecord(Serializable):
     _salt: str = field(default="", repr=False, compare=False)
 
 
+@public
 def parse_transfer_record(entry: Entry) -> TransferRecord | None:
     """Return the record of a transfer or a hold, or None if the entry is anything else.
 

@@ -10,6 +10,7 @@ from typing import Any, Literal, NamedTuple
 
 from ._encoding import MAX_KEY_BYTES, Key, check_subject, encode_key
 from ._json_values import is_deeper_than, is_same_json, parse_strict_json, replace_lone_surrogates
+from ._lazy import public
 from ._operations import Add, check_int128, encode_json
 from ._results import DeclineReason, Entry, check_readable
 from ._transfer_parser import (
@@ -38,6 +39,7 @@ _MAX_DATA_DEPTH = 10_000
 _TOO_DEEP = "the data of a transfer is nested too deeply"
 
 
+@public
 @dataclass(frozen=True, slots=True)
 class Transfer:
     """The arguments of `transfer`, as an element of `transfer_many`."""
@@ -49,6 +51,7 @@ class Transfer:
     subject: str | None = None
 
 
+@public
 @dataclass(frozen=True, slots=True)
 class Reserve:
     """The arguments of `reserve`, as an element of `transfer_many`."""
@@ -61,6 +64,7 @@ class Reserve:
     subject: str | None = None
 
 
+@public
 @dataclass(frozen=True, slots=True)
 class Increase:
     """The arguments of `increase`, as an element of `transfer_many`."""
@@ -74,6 +78,7 @@ class Increase:
     subject: str | None = None
 
 
+@public
 @dataclass(frozen=True, slots=True)
 class Capture:
     """The arguments of `capture`, as an element of `transfer_many`."""
@@ -88,6 +93,7 @@ class Capture:
     subject: str | None = None
 
 
+@public
 @dataclass(frozen=True, slots=True)
 class Void:
     """The arguments of `void`, as an element of `transfer_many`."""
@@ -97,6 +103,7 @@ class Void:
     data: Any = None
 
 
+@public
 @dataclass(frozen=True, slots=True)
 class Sweep:
     """The arguments of `sweep`, as an element of `transfer_many`."""

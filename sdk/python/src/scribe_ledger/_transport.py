@@ -38,8 +38,8 @@ from ._route import Route
 from ._streams import Spool, Upload
 from ._suspects import FailedCheckError, Suspects
 from ._time_limit import TimeLimit, is_past_deadline, limit_wait
-from ._watchdog import HangError, Watchdog
 from ._wire import TOO_LARGE, Request, Response, parse_digits, parse_problem, position_header
+lazy from ._watchdog import HangError, Watchdog
 
 _MIN_BACKOFF, _MAX_BACKOFF = 0.1, 2.0
 _MAX_RATE_LIMIT_WAIT = 60

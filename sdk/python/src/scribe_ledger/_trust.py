@@ -23,15 +23,15 @@ from ._proofs.keys import Keys
 from ._proofs.note import parse_checkpoint
 from ._proofs.origin import descends, leads
 from ._proofs.policy import Policy
-from ._proofs.state import State
 from ._results import Checkpoint
 from ._retired import RetiredSignerError, repeat_if_retired
-from ._shared_hashes import SharedHashes
-from ._statefile import StateFile
 from ._transport import Transport, backoff
 from ._trust_keys import TrustedKeys
 from ._trust_rules import Lineage, covers, is_newer, is_put_back, judge_stored_pin
 from ._trust_trees import Paths, check_across_origins, check_same_tree
+lazy from ._proofs.state import State
+lazy from ._shared_hashes import SharedHashes
+lazy from ._statefile import StateFile
 
 _MAX_PREFIXES = 64
 _CHECKPOINT_ATTEMPTS = 5

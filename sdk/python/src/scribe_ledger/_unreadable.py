@@ -3,9 +3,9 @@
 import json
 from collections import Counter
 
-from ._expression import Cause
 from ._log import warn
 from ._wire import Response, parse_uint
+lazy from ._expression import Cause
 
 _ADVICE: dict[Cause, str] = {
     "time": "a time must be an ISO 8601 string with a zone, such as 2026-03-01T10:00:00Z",

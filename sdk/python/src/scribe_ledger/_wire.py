@@ -11,13 +11,13 @@ from urllib.parse import quote
 import httpx
 
 from ._attempts import Attempts
-from ._balances import parse_balance
 from ._encoding import AsOf, decode_key, format_time, parse_time
 from ._errors import AddRejectedError, ProtocolError, RuleViolatedError, ServerError, server_error
 from ._io import Exchange
 from ._proofs.record import SYSTEM_PRINCIPALS
 from ._results import Batch, Entry
 from ._streams import Spool
+lazy from ._balances import parse_balance
 
 type Params = dict[str, str | bytes | int | datetime | tuple[str, ...] | None]
 

@@ -31,6 +31,7 @@ from ._log import (
     is_in_signal_handler,
     is_unmarked,
     list_calling_handlers,
+    mark_feedback,
     print_warning,
     warn,
 )
@@ -38,9 +39,9 @@ from ._operations import NO_JSON, Delete, Operation, Put
 from ._results import Receipt
 from ._time_limit import TimeLimit, refund_time
 from ._transport import Transport
-from ._write_buffer import Result, WriteBuffer
-from ._write_checks import Claim
-from ._writes import Writes
+lazy from ._write_buffer import Result, WriteBuffer
+lazy from ._write_checks import Claim
+lazy from ._writes import Writes
 
 OnResult = Callable[[str, Receipt | ServerError], object]
 
@@ -84,8 +85,6 @@ class AsyncWriter:
     A writer is for one thread or task at a time. A logging handler may fill it.
     """
 
-    _buffer_kind = WriteBuffer
-
     def __init__(self, writes: Writes, on_result: OnResult | None, interval: float | None) -> None:
         if inspect.iscoroutinefunction(on_result):
             raise TypeError("on_result cannot be an async function; pass a plain function")
@@ -99,7 +98,7 @@ class AsyncWriter:
     def _reset(self) -> None:
         self._pid = os.getpid()
         self._lock = self._transport.io.create_lock()  # excludes the timer
-        self._buffer = self._buffer_kind(self._writes)
+        self._buffer = self._create_buffer()
         self._results: deque[tuple[Operation, Result]] = deque()  # not reported yet
         # STATE_LOCK guards these two. Setting the event ends the timer's thread.
         self._timer: threading.Event | None = None
@@ -107,6 +106,9 @@ class AsyncWriter:
         self._sending: object | None = None  # identifies the flush in progress
         self._added_by_requests = 0  # operations, since the latest flush began
         self._has_failed = False  # A warning has reported the current outage.
+
+    def _create_buffer(self) -> WriteBuffer:
+        return WriteBuffer(self._writes)
 
     def _reset_after_fork(self) -> None:
         """Leave the buffered operations, the idempotency keys and the timer to the parent."""
@@ -540,6 +542,8 @@ def _flush_at_exit() -> None:
     for writer in _list_unfinished():
         run_blocking(writer._flush_or_print())
 
+
+mark_feedback(is_independent_record)
 
 # The first write would be too late: `os._exit(work())` looks up the function before `work` runs.
 _wrap_os_exit_if_forked()

@@ -13,9 +13,9 @@ from .._errors import require
 from .._results import Checkpoint, IndexCoverage
 from .binary import MAX_UINT, Proof, Question, Reader, encode, encode_runs
 from .prefixes import has_key, take_prefixes
-from .query import check_documents
 from .record import PUT, SEGMENT, Record
 from .stateproof import ShownEntries, View
+lazy from .query import check_documents
 
 MEDIA_TYPE = "application/vnd.scribe.answer"
 MAX_INCLUDED = 10_000
