@@ -23,6 +23,7 @@ class Member(Proxy):
     def __init__(self, node: Node, role: str | None) -> None:
         super().__init__(node.url)
         self.role = role
+        self.cluster = "ours"
         self.failure: Reply | None = None
         self.handle = self._state_role
         self.has_state_proofs = True
@@ -31,6 +32,7 @@ class Member(Proxy):
         call.headers = {k: v for k, v in call.headers.items() if k != "Authorization"}
         reply = self.failure or call.forward()
         reply.headers.pop("X-Scribe-Role", None)
+        reply.headers["X-Scribe-Cluster"] = self.cluster
         if self.role:
             reply.headers["X-Scribe-Role"] = self.role
         return reply
@@ -136,12 +138,16 @@ def test_searches_are_spaced(
     assert other.take_methods() == ["probe"] * searches
 
 
-@pytest.mark.parametrize(
-    ("change", "writes"), [("follower", 1), ("no role", 1), ("503", 1), ("lost", 1), ("429", 3)]
-)
-def test_leader_is_forgotten(
-    pair: Pair, monkeypatch: pytest.MonkeyPatch, change: str, writes: int
-) -> None:
+def test_leader_of_another_cluster_gets_no_write(pair: Pair) -> None:
+    follower, leader = pair
+    leader.cluster = "replaced"
+    with Client([follower.url, leader.url]) as client:
+        put(client, 7)
+    assert set(leader.take_methods()) == {"probe"}
+
+
+@pytest.mark.parametrize("change", ["follower", "no role", "lost", "503", "429"])
+def test_leader_is_forgotten(pair: Pair, monkeypatch: pytest.MonkeyPatch, change: str) -> None:
     monkeypatch.setattr("scribe_ledger._leader._SEARCH_INTERVAL", 3600)
     follower, leader = pair
     with Client([follower.url, leader.url]) as client:
@@ -157,7 +163,7 @@ def test_leader_is_forgotten(
             case status:
                 leader.failure = problem(int(status), "overloaded")
         put(client, 3)
-    assert leader.take_methods() == ["PUT"] * writes
+    assert leader.take_methods() == ["PUT"]
 
 
 SEARCHING = """

@@ -1,5 +1,6 @@
 // Writes go to the leader. The shared suite tests that with a real cluster.
 
+import { EventEmitter, once } from "node:events";
 import { Client, type ClientOptions, type Fetch } from "scribe-ledger";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { Ledger, PACKAGE, problemOf, run, serve } from "./harness.js";
@@ -11,6 +12,7 @@ afterAll(() => ledger.remove());
 /** Presents the test's node with any role. */
 interface Member {
   role?: string;
+  cluster?: string;
   /** Replaces the node's response. */
   respond?: (init: RequestInit) => Promise<Response>;
   /** The method of each request, or its path if that is not of the API. */
@@ -33,6 +35,7 @@ function connect(options: ClientOptions = {}) {
       fetch(ledger.url + pathname + search, { ...init, headers: sent }));
     const headers = new Headers(response.headers);
     headers.delete("x-scribe-role");
+    headers.set("x-scribe-cluster", member.cluster ?? "ours");
     if (member.role) headers.set("x-scribe-role", member.role);
     return new Response(await response.arrayBuffer(), { status: response.status, headers });
   };
@@ -87,6 +90,23 @@ test("responses without a role cause no search", async () => {
   expect(leader.calls).toEqual([]);
 });
 
+test("the leader of another cluster gets no write", async () => {
+  const { leader, put } = connect();
+  leader.cluster = "replaced";
+  await put(7);
+  expect(new Set(leader.calls)).toEqual(new Set(["/livez"]));
+});
+
+test("a stream goes to the leader only if it can be sent again", async () => {
+  const { client, leader, put } = connect();
+  await put(5);
+  await client.putStream("k", new Blob(["v"]).stream());
+  expect(leader.calls).toEqual(["/livez"]);
+
+  await client.putStream("k", new Blob(["v"]));
+  expect(leader.calls).toEqual(["/livez", "PUT"]);
+});
+
 test("searches are 10 s apart", async () => {
   const now = vi.spyOn(performance, "now").mockReturnValue(0);
   onTestFinished(() => now.mockRestore());
@@ -110,18 +130,18 @@ const rejecting = (status: number) => () =>
     }),
   );
 
-test.for<[string, Partial<Member>, number]>([
-  ["is a follower", { role: "follower" }, 1],
-  ["states no role", { role: undefined }, 1],
-  ["fails", { respond: rejecting(503) }, 1],
-  ["does not respond", { respond: () => Promise.reject(new TypeError("fetch failed")) }, 1],
-  ["limits the rate", { respond: rejecting(429) }, 3],
-])("the next writes after the leader %s", async ([, change, writes]) => {
+test.for<[string, Partial<Member>]>([
+  ["is a follower", { role: "follower" }],
+  ["states no role", { role: undefined }],
+  ["fails", { respond: rejecting(503) }],
+  ["does not respond", { respond: () => Promise.reject(new TypeError("fetch failed")) }],
+  ["limits the rate", { respond: rejecting(429) }],
+])("the leader is forgotten if it %s", async ([, change]) => {
   const { leader, put } = connect();
   await put(5);
   Object.assign(leader, change);
   await put(3);
-  expect(leader.calls.filter((call) => call === "PUT")).toHaveLength(writes);
+  expect(leader.calls.filter((call) => call === "PUT")).toHaveLength(1);
 });
 
 test("no write waits for a search, and close ends it", async () => {
@@ -146,14 +166,15 @@ test("no write waits for a search, and close ends it", async () => {
 
 test("a search does not keep the process from exiting", async () => {
   const receipt = await (await fetch(`${ledger.url}/v1/kv/k`, { method: "PUT", body: "v" })).text();
-  const probed = Promise.withResolvers<void>();
-  const silent = await serve(() => probed.resolve());
+  const probes = new EventEmitter();
+  const probed = once(probes, "probe");
+  const silent = await serve(() => probes.emit("probe"));
   let writes = 0;
   const follower = await serve((_, response) => {
     const headers = { "content-type": "application/json", "x-scribe-role": "follower" };
     const respond = () => response.writeHead(201, headers).end(receipt);
     if (++writes < 5) respond();
-    else void probed.promise.then(respond);
+    else void probed.then(respond);
   });
   onTestFinished(silent.close);
   onTestFinished(follower.close);

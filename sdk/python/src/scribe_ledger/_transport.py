@@ -161,32 +161,23 @@ class Transport:
     def leave(self, endpoint: int, spare: int | None = None) -> None:
         """Start later calls at a spare endpoint or the next one, unless they have moved already."""
         self._leader.forget(endpoint)
-        self._move_preferred(endpoint, spare)
+        if self._preferred == endpoint:
+            self._preferred = (endpoint + 1) % len(self.endpoints) if spare is None else spare
 
     def leave_write_endpoint(self) -> None:
         """Start the next write at another endpoint."""
-        leader = self._leader.endpoint
+        leader = self._leader.find(self._preferred)
         self.leave(self._preferred if leader is None else leader)
-
-    def _leave_failed(self, endpoint: int, failure: Exception) -> None:
-        # The response of a rejection has shown whether the endpoint is still the leader.
-        if not isinstance(failure, ServerError):
-            self._leader.forget(endpoint)
-        self._move_preferred(endpoint)
-
-    def _move_preferred(self, endpoint: int, spare: int | None = None) -> None:
-        if self._preferred == endpoint:
-            self._preferred = (endpoint + 1) % len(self.endpoints) if spare is None else spare
 
     def _find_leader(self, request: Request) -> int | None:
         """Return the leader, if it is known and the request writes data. It may start a search."""
         if not self._watchdog or not request.is_write or request.target.startswith(_CONTROL_PATHS):
             return None
 
-        if not self._is_closed and self._leader.claim_search():
+        leader = self._leader.find(self._preferred)
+        if leader is None and not self._is_closed and self._leader.claim_search():
             self._watchdog.start_search(self._preferred)
-            return None
-        return self._leader.endpoint
+        return leader
 
     def suspect_endpoints(self) -> None:
         """Make each endpoint present a trusted checkpoint before it gets its next proven write."""
@@ -236,7 +227,7 @@ class Transport:
             response = await self._attempt_with_renewal(index, request)
         except (LinkError, ServerError, ProtocolError) as error:
             if _decide(request, error).can_retry:
-                self._leave_failed(index, error)
+                self.leave(index)
             raise UnavailableError(str(error)) from error
         request.attempts.may_be_applied = True
         return response
@@ -303,7 +294,7 @@ class Transport:
                         raise outcome_unknown(failure, key) from failure
                     self._prefer(index, leader)
                     raise failure
-                self._leave_failed(index, failure)
+                self.leave(index)
                 _check_deadline(failures)
             if all(map(_is_final_check, failures.values())):
                 break  # Only the operator can help, so another round would be in vain.

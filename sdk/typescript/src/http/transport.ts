@@ -273,7 +273,7 @@ export class Transport {
     let [limitedMs, rounds, renewals] = [0, this.attempts, 0];
     let checkpointDueMs: number | undefined; // The end of the wait for a ledger's first checkpoint.
     const isRouted = context.endpoint === undefined;
-    const leader = isRouted && writesData(request) ? this.findLeader() : undefined;
+    const leader = isRouted && startsAtLeader(request) ? this.findLeader() : undefined;
     // An endpoint that was named, or chosen for being the leader, does not attract other calls.
     const prefer = (at: number) => {
       if (isRouted && at !== leader) this.preferred = at;
@@ -310,9 +310,6 @@ export class Transport {
           const seen = describeAttempt(exchange, request, error);
           if (upload) exchange.abort(error); // An early response does not end the upload.
           exchange.close();
-          // The response of a rejection has shown whether the endpoint is still the leader.
-          const isRejection = !!exchange.response && error instanceof ServerError;
-          if (!isRejection) this.leader.forget(exchange.endpoint);
 
           const decision = decide({
             ...seen,
@@ -342,7 +339,7 @@ export class Transport {
           if (!canRetry || (isInvalid && !needsReceipt)) throw error;
           if (error instanceof ServerError && context.finalCodes?.includes(error.code)) throw error;
           // Also after a cancellation: the caller may never wait long enough for the watchdog.
-          this.movePreferred(exchange.endpoint);
+          this.avoid(exchange.endpoint);
           signal?.throwIfAborted();
           if (error instanceof RollbackError) throw error;
           failures.set(exchange.endpoint, error);
@@ -394,25 +391,23 @@ export class Transport {
 
   /** Returns the index of the leader, if it is known. Otherwise it may start a search. */
   private findLeader(): number | undefined {
-    const { endpoint } = this.leader;
+    const home = this.endpoints[this.preferred];
+    const endpoint = this.leader.find(home);
     if (endpoint) return this.endpoints.indexOf(endpoint);
 
-    if (this.leader.claimSearch()) this.watchdog.startSearch(this.endpoints[this.preferred]);
+    if (this.leader.claimSearch()) this.watchdog.startSearch(home);
     return undefined;
+  }
+
+  /** Makes the next write start at another endpoint. */
+  avoidWriteEndpoint(): void {
+    const home = this.endpoints[this.preferred];
+    this.avoid(this.leader.find(home) ?? home);
   }
 
   /** Makes the next call start at another endpoint. */
   avoid(endpoint: string): void {
     this.leader.forget(endpoint);
-    this.movePreferred(endpoint);
-  }
-
-  /** Makes the next write start at another endpoint. */
-  avoidWriteEndpoint(): void {
-    this.avoid(this.leader.endpoint ?? this.endpoints[this.preferred]);
-  }
-
-  private movePreferred(endpoint: string): void {
     if (this.endpoints[this.preferred] !== endpoint) return;
     this.preferred = (this.preferred + 1) % this.endpoints.length;
   }
@@ -501,9 +496,12 @@ export function retryDelay(n: number): number {
   return backoff(n, MIN_BACKOFF_MS, MAX_BACKOFF_MS);
 }
 
-/** Reports whether a request is a write of data, or the check that precedes one. */
-function writesData({ write, isOnlyCheck, path }: Request): boolean {
-  return !!isOnlyCheck || (!!write && !CONTROL_PATH.test(path));
+/** Reports whether a request is a write of data that can be repeated, or the check before one. */
+function startsAtLeader({ write, isOnlyCheck, path, upload }: Request): boolean {
+  if (isOnlyCheck) return true;
+  // The leader may have failed since its last response.
+  const isRepeatable = upload?.isRewindable ?? true;
+  return !!write && isRepeatable && !CONTROL_PATH.test(path);
 }
 
 function unavailable(failures: Map<string, unknown>): unknown {
