@@ -24,6 +24,16 @@ func sweepOf(key, from, to string) string {
 	return fmt.Sprintf(`{"key":%q,"sweep":{"from":%q,"to":%q}}`, key, from, to)
 }
 
+func TestEarlyStepDoesNotBlockItsHold(t *testing.T) {
+	admin := startDecidedBook(t)
+	list := []string{partOf("t/pay/h", "a", shopEUR, 60), increaseOf("t/pay/h", "i", 20), reservationOf("t/pay/h", annEUR, 50)}
+
+	admin.wantOutcomes("hold_not_found hold_not_found applied", "", list...)
+	admin.wantOutcomes("hold_exceeded applied applied_before", "", list...)
+	admin.wantOutcomes("applied applied_before applied_before", "", list...)
+	admin.wantOutcomes("hold_exceeded applied", "", partOf("t/pay/h", "b", shopEUR, 11), voidOf("t/pay/h"))
+}
+
 func TestListHasAllStepsOfAHold(t *testing.T) {
 	app := startDecidedBook(t).as("app", "writer", `,"append_only":true,"allow_adds":true`)
 	app.wantOutcomes("applied applied declined applied applied applied_before applied conflict applied", "",

@@ -11,6 +11,9 @@ info:
     Every GET route also supports HEAD. Every response has an `X-Request-ID` header. An unknown query parameter, other than `_`, is a 400
     under `/v1/` and `/verify/` and in the short form of keys. The other routes ignore it, and list it in `X-Scribe-Ignored`. Later
     versions may add fields to responses. Once a ledger has an access key, requests must be authenticated.
+
+    A member that knows the leader, in a ledger without regions, adds `X-Scribe-Role` (`leader` or `follower`) and `X-Scribe-Cluster`
+    (the cluster ID) to every response. A write that goes to the leader saves a round trip between members.
 servers:
   - url: /
 security: [{}, {bearer: []}, {basic: []}]

@@ -166,21 +166,23 @@ func (p *planner) planBatch(choice Choice, window []*write, keys map[string]*key
 		if !choice.selects(w.rows[0]) {
 			continue
 		}
-		// The ledger evaluates a delete against the state before the batch.
+		// The ledger evaluates a delete and a condition against the state before the batch.
+		adds := findAdds(p.books, w)
 		isEarly := slices.ContainsFunc(w.rows, func(r *Row) bool {
-			return r.Op == client.OpDelete && live[keys[r.Key()]] && !keys[r.Key()].live
+			needsKey := r.Op == client.OpDelete || adds[r].If == client.IfExists()
+			return needsKey && live[keys[r.Key()]] && !keys[r.Key()].live
 		})
 		bytes, rows = bytes+w.bytes, rows+len(w.rows)
 		if len(steps) > 0 && (isEarly || len(steps) == limit || bytes > windowBytes || rows > windowEntries) {
 			break
 		}
-		steps = append(steps, p.planStep(choice, w, keys, live))
+		steps = append(steps, p.planStep(choice, w, adds, keys, live))
 	}
 	return steps
 }
 
-// planStep returns the step for w, and updates live.
-func (p *planner) planStep(choice Choice, w *write, keys map[string]*keyState, live map[*keyState]bool) step {
+// planStep returns the step for w, whose balances adds appends, and updates live.
+func (p *planner) planStep(choice Choice, w *write, adds map[*Row]client.BatchOp, keys map[string]*keyState, live map[*keyState]bool) step {
 	// A batch cannot delete a key that only the batch itself makes live, so the step omits the
 	// delete and also the puts that precede it.
 	lastDelete := map[string]int{}
@@ -190,7 +192,6 @@ func (p *planner) planStep(choice Choice, w *write, keys map[string]*keyState, l
 		}
 	}
 	s := step{write: w}
-	adds := findAdds(p.books, w)
 	if choice == Unchanged {
 		s.checks = p.reads.checksOf(w)
 	}

@@ -207,7 +207,12 @@ func (p *Plan) fail(s step, err error) {
 		keys = transfer.Keys(s.record.Adds) // They also have the payer, whom the request does not name.
 	}
 
-	p.markUndecided(r.Key)
+	// A step that came too early waits for another step of its hold. If it blocked the later ones in its
+	// list, no repetition of that list would get further.
+	isEarly := errors.Is(err, ErrHoldNotFound) || errors.Is(err, ErrHoldNotDue) || errors.Is(err, transfer.ErrAboveHold)
+	if !isEarly {
+		p.markUndecided(r.Key)
+	}
 	for _, key := range keys {
 		p.markUndecided(key)
 	}

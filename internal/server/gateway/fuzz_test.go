@@ -83,6 +83,15 @@ var callSeeds = map[string]seeds{
 		valid:   []string{`{"key":"a","min":"-5"}`, `{"key":"a","min":"rules","max":"none"}`},
 		invalid: []string{`{"key":"a"}`, `{"min":"0"}`, `{"key":"a","min":-5}`, `{"key":"a","min":"2","max":"1"}`},
 	},
+	"posted_statement": {
+		valid:   []string{`{"key":"a"}`, `{"key":"a","before":9,"limit":5,"from_time":"2026-01-01T00:00:00Z"}`},
+		invalid: []string{`{}`, `{"key":"a","limit":0}`, `{"key":"a","before":-1}`, `{"key":"a","to_time":"soon"}`},
+	},
+	"open_holds": {
+		valid:   []string{`{"key":"a"}`, `{"key":"a","before":9}`},
+		invalid: []string{`{}`, `{"key":"a","limit":5}`},
+	},
+	"unit":     accountSeeds,
 	"freeze":   accountSeeds,
 	"unfreeze": accountSeeds,
 	"close":    accountSeeds,

@@ -215,6 +215,17 @@ def test_50_entries_take_three_requests(card: Card, reader: Client, proxy: Proxy
     assert len(proxy.calls) == 3
 
 
+def test_a_page_of_payments_reads_one_held_amount(card: Card, node: Node, proxy: Proxy) -> None:
+    # The earlier held amounts could be in an archive that is down.
+    card.run(*(card.reserve(i, 1) for i in range(5)))
+    card.run(*(card.pay(f"p{i}", 1) for i in range(60)))
+
+    with connect(node, proxy, "unverified") as reader:
+        assert len(list(reader.posted_statement(card.account, limit=2))) == 2
+    [target] = [call.target for call in proxy.calls if "held" in call.target]
+    assert "limit=1" in target.partition("?")[2].split("&")
+
+
 def test_lines_sum_to_the_posted_balance_across_pages(card: Card, reader: Client) -> None:
     generator, steps, want = random.Random(1), list[Step](), []
     for i in range(60):

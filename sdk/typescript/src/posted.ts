@@ -87,8 +87,9 @@ async function* readVersions(
   context: Context,
 ): AsyncGenerator<Run, void> {
   for await (const page of pages) {
-    const held = await readHeld(source, key, page, context);
     const batches = await readBatches(source, page, context, { reservations: true });
+    const steps = page.filter((_, i) => batches.transfers[i]?.record.hold || !batches.transfers[i]);
+    const held = await readHeld(source, key, page, steps.length, context);
     const descriptions = await describeTransfers(source, batches, context);
     for (const [i, [own, older]] of page.entries()) {
       const transfer = batches.transfers[i];
@@ -117,19 +118,23 @@ async function* mergeRuns(runs: AsyncIterable<Run>): AsyncGenerator<Run, void> {
   if (newer) yield newer;
 }
 
-/** Returns the versions of the account's held amount that a page needs, newest first. */
+/**
+ * Returns the versions of the account's held amount that a page needs, newest first. `steps` counts
+ * the page's versions that may be steps of holds.
+ */
 async function readHeld(
   { reader }: Source,
   account: ByteString,
   page: Change[],
+  steps: number,
   context: Context,
 ): Promise<Listed[]> {
   const key = (account + HELD_SUFFIX) as ByteString;
   if (key.length > MAX_KEY_BYTES) return [];
   const [newest] = page[0];
   const [oldest, preceding = oldest] = page[page.length - 1];
-  // Each step of a hold adds to both keys, so the held amount has no more versions than the account.
-  const listing = { pageSize: page.length + 1, keysOnly: false };
+  // Older versions may be in the archive, so the request is for as few as can be needed.
+  const listing = { pageSize: steps + 1, keysOnly: false };
   const versions: Listed[] = [];
   for await (const listed of reader.history(
     key,

@@ -194,12 +194,34 @@ func (c *contract) walkLists() {
 
 func (c *contract) walkAccounts() {
 	c.send(201, `POST /v1/batch {"ops":[{"op":"add","key":"wallets/ann","amount":"0"}]}`)
-	c.send(200, `PUT /v1/accounts {"records":"transfers/","accounts":[{"prefix":"wallets/","unit":"EUR","min":"0"}]}`)
+	c.send(200, `PUT /v1/accounts?new_book=node {"records":"transfers/","accounts":[{"prefix":"wallets/","unit":"EUR","min":"0"}]}`)
 	c.send(200, "GET /v1/accounts?"+walkFresh)
 	c.send(200, "GET /v1/units/wallets/ann?"+walkFresh)
 	c.send(409, `POST /v1/batch {"ops":[{"op":"add","key":"wallets/ann","amount":"1"}]}`)
+	c.walkTransfers()
 	c.send(200, "DELETE /v1/accounts?records=transfers/")
 	c.send(404, "DELETE /v1/accounts?records=transfers/")
+}
+
+// walkTransfers needs the book of walkAccounts. Its list has every outcome.
+func (c *contract) walkTransfers() {
+	const (
+		proofs  = "?since=1&prove=state&view= "
+		payment = `{"key":"transfers/1","adds":[{"key":"wallets/ann","amount":"-30"},{"key":"wallets/bob","amount":"30"}],"data":"tea"}`
+	)
+	c.send(200, "PATCH /v1/terms/wallets/ann"+proofs+`{"min":"-100"}`)
+	c.send(200, "POST /v1/transfers"+proofs+payment)
+	c.send(200, "POST /v1/transfers"+proofs+`{"transfers":[`+strings.Join([]string{
+		payment,
+		strings.ReplaceAll(payment, "30", "31"),
+		`{"key":"transfers/2","adds":[{"key":"wallets/bob","amount":"-31"},{"key":"wallets/ann","amount":"31"}]}`,
+		`{"key":"transfers/3","hold":{"action":"reserve","timeout":60},"adds":[{"key":"wallets/ann","amount":"-9"}]}`,
+		`{"key":"transfers/3","hold":{"action":"capture","step":"a"},"adds":[{"key":"wallets/bob","amount":"4"}]}`,
+		`{"key":"transfers/3","hold":{"action":"void"}}`,
+		`{"key":"transfers/4","sweep":{"from":"wallets/bob","to":"wallets/ann"}}`,
+		`{"key":"transfers/5","hold":{"action":"capture"},"adds":[{"key":"wallets/bob","amount":"4"}]}`,
+	}, ",")+"]}")
+	c.send(200, `PATCH /v1/terms/wallets/ann {"state":"frozen"}`)
 }
 
 func (c *contract) walkQueries() {
@@ -380,6 +402,8 @@ func (c *contract) walkAccess() {
 	c.send(200, "GET /v1/entries", writer...)
 	answer := stateproof.AnswerRequest{Question: &stateproof.Question{Kind: stateproof.AskRange, Stale: true, Limit: 1}}
 	c.send(200, "POST /v1/proof/answer?values=1&ledger_tree=false&"+walkFresh+" "+string(answer.Append(nil)), append(writer, "Content-Type", stateproof.AnswerMediaType)...)
+	entries := stateproof.AnswerRequest{Included: []stateproof.Run{{First: 0, End: 1}}}
+	c.send(200, "POST /v1/proof/answer?values=1&reservations=1 "+string(entries.Append(nil)), append(admin, "Content-Type", stateproof.AnswerMediaType)...)
 	auditor, err := witness.NewAuditor("acme", rand.Reader)
 	c.check("an auditor's key", err)
 	note, err := auditor.Cosign(string(c.send(200, "GET /checkpoint?current=1", admin...).Body), time.Now())

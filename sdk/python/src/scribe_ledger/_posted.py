@@ -121,8 +121,8 @@ async def _read_runs(
 
     async with aclosing(split_pages(statements.read_versions(key, before, period), size)) as pages:
         async for versions in pages:
-            held = await _read_held(statements.reads, key, versions)
             page = await statements.complete(versions, _WITH_RESERVATIONS)
+            held = await _read_held(statements.reads, key, versions, page.transfers)
             reservations = await _read_reservations(statements.unverified, page)
 
             for entry, older in versions:
@@ -164,15 +164,21 @@ def _to_held_key(account: bytes) -> bytes | None:
     return key if len(key) <= MAX_KEY_BYTES else None
 
 
-async def _read_held(reads: Reads, account: bytes, versions: list[Version]) -> list[Entry]:
+async def _read_held(
+    reads: Reads, account: bytes, versions: list[Version], transfers: Mapping[int, Named]
+) -> list[Entry]:
     """Return the versions of the held amount that a page needs, newest first."""
     key = _to_held_key(account)
     if not key:
         return []
 
     newest, oldest = versions[0].entry, versions[-1].older or versions[-1].entry
-    # Each step of a hold has a version of the account too, so one request suffices.
-    listing = Listing(limit=len(versions) + 1)
+    # Each step of a hold has a version of the account too. Older versions may be in the archive,
+    # so the request is for as few as can be needed.
+    named = (transfers.get(entry.seq) for entry, _ in versions)
+    listing = Listing(
+        limit=1 + sum(not transfer or bool(transfer.record.hold) for transfer in named)
+    )
     held = []
     async with aclosing(reads.history(key, newest.seq + 1, listing, LINEARIZABLE)) as entries:
         async for entry in entries:
