@@ -228,6 +228,7 @@ func New(endpoints []string, opts Options) (*Client, error) {
 		c.endpoints = append(c.endpoints, base)
 	}
 	c.suspectEndpoints()
+	c.errAttemptTimeout = timeoutError("no complete response within " + c.opts.AttemptTimeout.String())
 	c.choice.members = route.NewMembers(len(c.endpoints))
 	c.routing.table = route.NewTable(len(c.endpoints), slices.Clone(opts.Regions))
 	c.routing.ahead.Store(len(c.endpoints) > 1 && (opts.Measure || len(opts.Regions) > 0))

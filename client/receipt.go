@@ -318,10 +318,11 @@ func (wc *writeChecker) proveReceipt(ctx context.Context, op *requestedOp, out *
 	if err != nil {
 		return err
 	}
-	e, err := p.Check(Claim{Key: string(op.record.Key), Seq: &out.Seq})
+	checked, err := p.toVerifier().CheckWithoutSteps(verify.Claim{Key: string(op.record.Key), Seq: &out.Seq})
 	if err != nil {
-		return err
+		return convertError(err)
 	}
+	e := evidenceOf(p, checked, Claim{})
 	if e.Leaf != out.LeafHash {
 		// A relay can alter the value, and compute the leaf hash that the request would have had.
 		return invalidProof("record", "receipt does not match the record of entry %d", out.Seq)

@@ -25,6 +25,8 @@ type dispatcher struct {
 	surveys    flightGroup
 	liveness   liveness
 	notifier   notifier
+	// errAttemptTimeout is the cause of an attempt that has reached Options.AttemptTimeout.
+	errAttemptTimeout error
 	// needsSignature, if set, reports whether a proof with an unsigned checkpoint would be
 	// rejected.
 	needsSignature func() bool

@@ -21,15 +21,15 @@ func (d *dispatcher) attempt(ctx context.Context, endpoint string, spare []strin
 	if r.unread {
 		return d.attemptUnread(ctx, endpoint, spare, r)
 	}
+	callCtx := ctx
+	ctx, cancel := dial.WithTimeoutAndCancelCause(callCtx, d.opts.AttemptTimeout, d.errAttemptTimeout)
+	defer cancel(nil)
+
 	// A body that can be read only once cannot be resent.
 	if len(spare) > 0 && (r.upload == nil || r.upload.section != nil) {
-		var leave context.CancelCauseFunc
-		ctx, leave = context.WithCancelCause(ctx)
-		defer leave(nil)
-		defer d.guardAttempt(ctx, endpoint, spare, r, leave)()
+		defer d.guardAttempt(callCtx, endpoint, spare, r, cancel)()
 	}
-	ctx, cancel := dial.WithTimeoutCause(ctx, d.opts.AttemptTimeout, timeoutError("no complete response within "+d.opts.AttemptTimeout.String()))
-	defer cancel()
+
 	resp, err := d.sendRequest(ctx, endpoint, r)
 	if err != nil {
 		return nil, err

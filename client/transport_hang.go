@@ -89,18 +89,26 @@ func (r guardedReader) Read(p []byte) (int, error) {
 	return r.Reader.Read(p)
 }
 
-// runAfter runs f after d. The stop function cancels f's context and waits for f to return.
+// runAfter runs f after d. The stop function cancels f's context and waits for f to return. Almost every
+// caller stops it in time, and then pays only for a timer.
 func runAfter(ctx context.Context, d time.Duration, f func(context.Context)) (stop func()) {
-	ctx, end := context.WithCancel(ctx)
-	done := make(chan struct{})
+	started := make(chan func(), 1) // receives the function that stops f
 	timer := time.AfterFunc(d, func() {
+		ctx, end := context.WithCancel(ctx)
+		defer end()
+		done := make(chan struct{})
 		defer close(done)
+
+		started <- func() {
+			end()
+			<-done
+		}
 		f(ctx)
 	})
 	return func() {
-		end()
 		if !timer.Stop() {
-			<-done
+			stopRunning := <-started
+			stopRunning()
 		}
 	}
 }

@@ -17,6 +17,12 @@ func WithTimeout(parent context.Context, d time.Duration) (context.Context, cont
 
 // WithTimeoutCause is like WithTimeout, and sets the cause of the context when the timeout expires.
 func WithTimeoutCause(parent context.Context, d time.Duration, cause error) (context.Context, context.CancelFunc) {
+	ctx, cancel := WithTimeoutAndCancelCause(parent, d, cause)
+	return ctx, func() { cancel(nil) }
+}
+
+// WithTimeoutAndCancelCause is like WithTimeoutCause, and lets a cancellation have a cause too.
+func WithTimeoutAndCancelCause(parent context.Context, d time.Duration, cause error) (context.Context, context.CancelCauseFunc) {
 	inner, cancel := context.WithCancelCause(parent)
 	c := &timeoutContext{Context: inner, done: make(chan struct{}), end: time.Now().Add(d)}
 	c.latestEnd = c.end.Add(2 * LookupTimeout)
@@ -30,9 +36,9 @@ func WithTimeoutCause(parent context.Context, d time.Duration, cause error) (con
 		}
 	})
 	stop := context.AfterFunc(inner, c.finish)
-	return c, func() {
+	return c, func(cause error) {
 		stop()
-		cancel(nil)
+		cancel(cause)
 		c.finish()
 		c.timer.Stop()
 	}

@@ -11,9 +11,6 @@ const CanPoll = true
 // stream or with an error. It consumes no data.
 func HasInput(c syscall.RawConn) bool {
 	var recvErr error
-	err := c.Control(func(fd uintptr) {
-		var b [1]byte
-		_, _, recvErr = syscall.Recvfrom(int(fd), b[:], syscall.MSG_PEEK|syscall.MSG_DONTWAIT)
-	})
+	err := c.Control(func(fd uintptr) { recvErr = peek(fd) })
 	return err != nil || recvErr != syscall.EAGAIN
 }

@@ -22,6 +22,10 @@ const (
 // ChainLine returns the line to append to a signed checkpoint, given the ledger's key changes. It
 // returns "" if no earlier key has endorsed the signer. A long chain loses its oldest changes.
 func ChainLine(note string, changes []string) string {
+	if len(changes) == 0 {
+		return ""
+	}
+
 	signers, _ := Signers(note)
 	end := len(changes)
 	for end > 0 && !introduces(changes[end-1], signers) {

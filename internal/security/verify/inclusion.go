@@ -29,13 +29,17 @@ type Inclusion struct {
 	ValueChecked bool          // the claim's value, subject and salt are those of Record
 	Segment      *SegmentProof // nil if the entry is not sealed yet
 	Steps        []Step        // the checks that passed, in order
+
+	omitsSteps bool
 }
 
 // A Step is a human-readable description of a check that passed.
 type Step struct{ Name, Detail string }
 
 func (e *Inclusion) addStep(name, format string, args ...any) {
-	e.Steps = append(e.Steps, Step{name, fmt.Sprintf(format, args...)})
+	if !e.omitsSteps {
+		e.Steps = append(e.Steps, Step{name, fmt.Sprintf(format, args...)})
+	}
 }
 
 // UncheckedSignatures ends the step of a signed checkpoint.
@@ -45,8 +49,14 @@ const UncheckedSignatures = "signatures not checked"
 // proof's root belongs to the ledger; that requires a trusted checkpoint.
 // Errors are of type *ProofError. With an error, the returned Inclusion lists the steps that passed
 // and proves nothing.
-func (p *Proof) Check(claim Claim) (*Inclusion, error) {
-	e := &Inclusion{}
+func (p *Proof) Check(claim Claim) (*Inclusion, error) { return p.check(&Inclusion{}, claim) }
+
+// CheckWithoutSteps is like Check, but saves the cost of describing the steps.
+func (p *Proof) CheckWithoutSteps(claim Claim) (*Inclusion, error) {
+	return p.check(&Inclusion{omitsSteps: true}, claim)
+}
+
+func (p *Proof) check(e *Inclusion, claim Claim) (*Inclusion, error) {
 	for _, step := range []func(*Proof, *Inclusion, Claim) error{
 		checkRecord, CheckValue, checkLeaf, checkLedger, checkCheckpoint, checkSegment,
 	} {
@@ -75,6 +85,13 @@ func checkRecord(p *Proof, e *Inclusion, claim Claim) error {
 		return invalidProof("record", "record has seq %d, want %d", r.Seq, *claim.Seq)
 	}
 	e.Record = r
+	if !e.omitsSteps {
+		e.addStep("record", "canonical; of this key; entry %d, %s", r.Seq, describeWrite(&r))
+	}
+	return nil
+}
+
+func describeWrite(r *tlog.Record) string {
 	what := fmt.Sprintf("a put of %d bytes", r.ValueSize)
 	if r.Op == tlog.OpDelete {
 		what = "a delete"
@@ -83,8 +100,7 @@ func checkRecord(p *Proof, e *Inclusion, claim Claim) error {
 	if r.Principal != "" {
 		what += fmt.Sprintf(" by %q", r.Principal)
 	}
-	e.addStep("record", "canonical; of this key; entry %d, %s", r.Seq, what)
-	return nil
+	return what
 }
 
 // CheckValue checks the value of claim against e.Record, which p has proven.

@@ -22,11 +22,11 @@ func CheckPortable(text string, verifiers []string) (*Proof, *Inclusion, error) 
 // ParsePortable converts a portable proof to the Proof of the entry whose record it contains,
 // without verifying it.
 func ParsePortable(text string) (*Proof, tlog.Checkpoint, error) {
-	if title := laterPortable.FindString(text); title != "" {
-		return nil, tlog.Checkpoint{}, LaterFormatError(title)
-	}
 	t, err := tlog.ParseProof(text)
 	if err != nil {
+		if title := laterPortable.FindString(text); title != "" {
+			return nil, tlog.Checkpoint{}, LaterFormatError(title)
+		}
 		return nil, tlog.Checkpoint{}, invalidProof("document", "%w", err)
 	}
 	c, _, err := tlog.ParseCheckpoint(t.Checkpoint)
