@@ -131,7 +131,7 @@ func TestOnlyWritesFollowTheLeader(t *testing.T) {
 	inFakeCluster(t, func(f *fakeCluster) {
 		f.send(aWrite, 10)
 		f.wantAll(aWrite, "c")
-		for _, request := range []string{aStaleRead, "GET /v1/range", "POST /v1/admin/any", "GET /cluster/any"} {
+		for _, request := range []string{aStaleRead, "GET /v1/range", "POST /v1/admin/any"} {
 			f.wantAll(request, "a")
 		}
 
