@@ -1,1 +1,0 @@
-import{a as o,b as s,c as r}from"./chunk-LADRZ7PV.js";import"./chunk-WCENFVTL.js";import"./chunk-7VCJWFFR.js";import"./chunk-LAT46SYB.js";import"./chunk-GSUNXRS5.js";export{o as SIGNER_NAMES,r as formatReceipt,s as loadKeys};
