@@ -242,7 +242,7 @@ func (b *answerProver) provePart(p *answerPart) error {
 	}
 	tree := ledger.RecordedTree{SortedTree: t, Descriptor: t.Descriptor(), Record: r}
 	p.excerpt = &excerpt{link: &link{RecordedTree: tree}, records: byOrdinal}
-	p.proof, err = p.excerpt.provePart()
+	p.proof, err = p.excerpt.provePart(b.ledger)
 	return err
 }
 

@@ -22,6 +22,14 @@ type excerpt struct {
 
 	keys   [][]byte // whose positions are yet to be shown; ascending
 	blocks []uint64 // the indexes of the filter's blocks that are shown, in any order
+
+	positions map[version]uint64 // the results of concurrent searches
+}
+
+// A version names the newest version of a key with seq <= maxSeq.
+type version struct {
+	key    string
+	maxSeq uint64
 }
 
 func newExcerpt(t *link, size *EvidenceSize) *excerpt {
@@ -33,6 +41,22 @@ func newExcerpt(t *link, size *EvidenceSize) *excerpt {
 func (t *link) search(key []byte, maxSeq uint64) (uint64, error) {
 	_, ordinal, _, err := t.Find(key, maxSeq)
 	return ordinal, t.WrapError(err)
+}
+
+// position is like search, but uses a result that setPosition has recorded.
+func (x *excerpt) position(key []byte, maxSeq uint64) (uint64, error) {
+	if ordinal, ok := x.positions[version{string(key), maxSeq}]; ok {
+		return ordinal, nil
+	}
+	return x.search(key, maxSeq)
+}
+
+// setPosition records the result of a search.
+func (x *excerpt) setPosition(key []byte, maxSeq, ordinal uint64) {
+	if x.positions == nil {
+		x.positions = make(map[version]uint64)
+	}
+	x.positions[version{string(key), maxSeq}] = ordinal
 }
 
 // read returns the entry at an ordinal. The entry is valid until the next read; its key stays valid.
@@ -91,7 +115,7 @@ func (x *excerpt) showPositions(h *ledger.ReadHandle, keys [][]byte, maxSeq uint
 				return nil, err
 			}
 		}
-		ordinal, err := x.search(keys[0], maxSeq)
+		ordinal, err := x.position(keys[0], maxSeq)
 		if err != nil {
 			return nil, err
 		}
@@ -114,26 +138,54 @@ func (x *excerpt) showPositions(h *ledger.ReadHandle, keys [][]byte, maxSeq uint
 	return absent, nil
 }
 
-// prefetch concurrently loads into the cache the parts of a link that are needed to prove n
-// versions: their blocks, and the inner nodes of their tiles.
-func (x *excerpt) prefetch(h *ledger.ReadHandle, n int, version func(i int) (key []byte, maxSeq uint64)) error {
+// prefetch searches a segment for n versions concurrently, which loads their blocks into the cache,
+// and records their positions. For an evicted segment, it also loads their leaf tiles.
+func (x *excerpt) prefetch(h *ledger.ReadHandle, n int, versionAt func(i int) (key []byte, maxSeq uint64)) error {
 	_, isSegment := x.SortedTree.(ledger.SegmentTree)
-	if !isSegment || h.Thresholds().IsExceeded("prove.maxPrefetch", n, maxPrefetch) || (n < 2*ledger.MinShare && !x.IsCold()) {
+	if !isSegment || h.Thresholds().IsExceeded("prove.maxPrefetch", n, maxPrefetch) {
 		return nil
 	}
-	return h.ForShares(n, x.IsCold(), func(from, to int) error {
-		for i, lastTile := from, x.Entries; i < to; i++ {
-			ordinal, err := x.search(version(i))
-			if tile := ordinal / merkle.TileWidth; err == nil && ordinal < x.Entries && tile != lastTile {
-				_, err = x.Inclusion(ordinal)
-				lastTile, err = tile, x.WrapError(err)
-			}
-			if err != nil {
+	isCold := x.IsCold()
+	if !isCold && x.countUnplaced(n, versionAt) < 2*ledger.MinShare {
+		// Too few searches are left to be worth a second goroutine.
+		return nil
+	}
+
+	ordinals := make([]uint64, n)
+	if err := h.ForShares(n, isCold, func(from, to int) (err error) {
+		for i := from; i < to; i++ {
+			if ordinals[i], err = x.position(versionAt(i)); err != nil {
 				return err
+			}
+			// The cache keeps the leaf tiles only of an evicted segment, so a local one would read
+			// them twice. Building a proof is the way to load a tile, and is cheap beside a request.
+			if isCold && ordinals[i] < x.Entries {
+				if _, err := x.Inclusion(ordinals[i]); err != nil {
+					return x.WrapError(err)
+				}
 			}
 		}
 		return nil
-	})
+	}); err != nil {
+		return err
+	}
+
+	for i, ordinal := range ordinals {
+		key, maxSeq := versionAt(i)
+		x.setPosition(key, maxSeq, ordinal)
+	}
+	return nil
+}
+
+// countUnplaced returns how many of n versions have no recorded position.
+func (x *excerpt) countUnplaced(n int, versionAt func(i int) (key []byte, maxSeq uint64)) (count int) {
+	for i := range n {
+		key, maxSeq := versionAt(i)
+		if _, ok := x.positions[version{string(key), maxSeq}]; !ok {
+			count++
+		}
+	}
+	return count
 }
 
 // maxPrefetch limits the blocks that prefetch relies on the cache to hold. If a proof has more
@@ -141,11 +193,15 @@ func (x *excerpt) prefetch(h *ledger.ReadHandle, n int, version func(i int) (key
 const maxPrefetch = 2_000
 
 // prove proves the leaves, of which there must be at least one, in the compact form.
-func (x *excerpt) prove() (RunOfSegment, error) {
+func (x *excerpt) prove(h *ledger.ReadHandle) (RunOfSegment, error) {
 	r := run{t: x.link, ordinals: slices.Sorted(maps.Keys(x.records)), records: make([][]byte, len(x.records))}
 	for i, ordinal := range r.ordinals {
 		r.records[i] = x.records[ordinal]
 	}
-	part, err := r.prove(true)
+	hashes, err := x.proveInShares(h, r.ordinals)
+	if err != nil {
+		return RunOfSegment{}, x.WrapError(err)
+	}
+	part, err := r.checkCompact(hashes)
 	return part, x.WrapError(err)
 }

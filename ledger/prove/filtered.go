@@ -67,18 +67,33 @@ func (x *excerpt) showBlock(d *stateproof.KeyDigest) {
 // and distinct. For each link from the newest to that of the version, it shows the key's filter block,
 // or else adds the key to those whose positions must be shown. It reads only the links that a plain
 // read would, and those of different keys concurrently. excerptAt returns the excerpt of c[i].
-func (pr *Prover) locateKeys(c chain, keys [][]byte, maxSeq uint64, excerptAt func(i int) *excerpt) ([]*ledger.Entry, error) {
+//
+// knownSeqs is nil, or has for each key the seq of one of its versions, at most maxSeq. The filter of
+// that version's link cannot exclude the key, so it is not read. locateKeys also records the key's
+// position in that link, while the block is in the processor's cache.
+func (pr *Prover) locateKeys(c chain, keys [][]byte, knownSeqs []uint64, maxSeq uint64, excerptAt func(i int) *excerpt) ([]*ledger.Entry, error) {
 	newest, digests := make([]*ledger.Entry, len(keys)), make([]stateproof.KeyDigest, len(keys))
-	isExcluded := make([]bool, len(keys)*len(c))
+	isExcluded, ordinals := make([]bool, len(keys)*len(c)), make([]uint64, len(knownSeqs))
+	isKnown := func(k, i int) bool {
+		return knownSeqs != nil && c[i].FirstSeq <= knownSeqs[k] && knownSeqs[k] <= c[i].LastSeq
+	}
+
 	if err := pr.ledger.ForShares(len(keys), c.hasCold(), func(from, to int) (err error) {
 		for k := from; k < to; k++ {
 			hash := sstable.HashKey(keys[k])
 			digests[k] = stateproof.DigestOf(keys[k])
 			for i := len(c) - 1; i >= 0 && newest[k] == nil; i-- {
-				if c[i].excludes(&digests[k]) {
+				if !isKnown(k, i) && c[i].excludes(&digests[k]) {
 					isExcluded[k*len(c)+i] = true
-				} else if newest[k], err = c[i].Get(keys[k], hash, maxSeq); err != nil {
+					continue
+				}
+				if newest[k], err = c[i].Get(keys[k], hash, maxSeq); err != nil {
 					return c[i].WrapError(err)
+				}
+				if isKnown(k, i) {
+					if ordinals[k], err = c[i].search(keys[k], maxSeq); err != nil {
+						return err
+					}
 				}
 			}
 		}
@@ -86,12 +101,17 @@ func (pr *Prover) locateKeys(c chain, keys [][]byte, maxSeq uint64, excerptAt fu
 	}); err != nil {
 		return nil, err
 	}
+
 	for k, key := range keys {
 		for i := len(c) - 1; i >= 0 && (newest[k] == nil || newest[k].Seq <= c[i].LastSeq); i-- {
-			if x := excerptAt(i); isExcluded[k*len(c)+i] {
+			x := excerptAt(i)
+			if isExcluded[k*len(c)+i] {
 				x.showBlock(&digests[k])
-			} else {
-				x.keys = append(x.keys, key)
+				continue
+			}
+			x.keys = append(x.keys, key)
+			if isKnown(k, i) {
+				x.setPosition(key, maxSeq, ordinals[k])
 			}
 		}
 	}
@@ -99,7 +119,7 @@ func (pr *Prover) locateKeys(c chain, keys [][]byte, maxSeq uint64, excerptAt fu
 }
 
 // provePart proves the leaves and the filter blocks of x.
-func (x *excerpt) provePart() (p stateproof.Part, err error) {
+func (x *excerpt) provePart(h *ledger.ReadHandle) (p stateproof.Part, err error) {
 	p.RecordSeq = x.Record.Seq
 	if len(x.blocks) > 0 {
 		slices.Sort(x.blocks)
@@ -111,7 +131,7 @@ func (x *excerpt) provePart() (p stateproof.Part, err error) {
 	if len(x.records) == 0 {
 		return p, nil
 	}
-	r, err := x.prove()
+	r, err := x.prove(h)
 	p.Ordinals, p.Records, p.Hashes = r.Ordinals, r.Records, r.Hashes
 	return p, err
 }

@@ -60,8 +60,8 @@ func (pr *Prover) ProveIndex(opts IndexProofOptions, cover Cover) (_ *IndexProof
 	versions := b.versions()
 	p := &IndexProof{Evidence{Versions: versions, AsOf: c.size()}, b.Span, b.asOf, b.hasSupplement}
 	p.Segments = make([]RunOfSegment, len(c))
-	if err := pr.ledger.ForEach(len(c), c.hasCold(), func(i int) (err error) {
-		p.Segments[len(c)-1-i], err = b.excerpts[i].prove()
+	if err := b.forEachLink(func(i int) (err error) {
+		p.Segments[len(c)-1-i], err = b.excerpts[i].prove(pr.ledger)
 		return err
 	}); err != nil {
 		return nil, err
@@ -132,9 +132,26 @@ func (b *indexProver) stateProof(held *stateproof.Held) (*StateProof, error) {
 		p.addRecords(x, held)
 	}
 	p.Parts = make([]stateproof.Part, n)
-	return p, b.prover.ledger.ForEach(n, b.chain.hasCold(), func(i int) (err error) {
-		p.Parts[n-1-i], err = b.excerpts[i].provePart()
+	return p, b.forEachLink(func(i int) (err error) {
+		p.Parts[n-1-i], err = b.excerpts[i].provePart(b.prover.ledger)
 		return err
+	})
+}
+
+// forEachLink calls do with the index of each link. The calls are concurrent if a link is evicted.
+// Otherwise the links are divided among as many goroutines as the number of rows is worth.
+func (b *indexProver) forEachLink(do func(i int) error) error {
+	h, links, rows := b.prover.ledger, len(b.chain), max(1, len(b.rows))
+	if b.chain.hasCold() {
+		return h.ForEach(links, true, do)
+	}
+	return h.ForShares(rows, false, func(from, to int) error {
+		for i := from * links / rows; i < to*links/rows; i++ {
+			if err := do(i); err != nil {
+				return err
+			}
+		}
+		return nil
 	})
 }
 
@@ -204,7 +221,7 @@ func (b *indexProver) showDocuments() error {
 // showDefinition shows the index's newest definition among the first asOf entries.
 func (b *indexProver) showDefinition(asOf uint64) error {
 	value, isCurrent := b.Definition.Encode(true), false
-	err := b.showNewest([][]byte{index.DefinitionKey(b.Definition.Name)}, asOf, func(e ledger.Entry) error {
+	err := b.showNewest([][]byte{index.DefinitionKey(b.Definition.Name)}, nil, asOf, func(e ledger.Entry) error {
 		e.Sum()
 		isCurrent = e.Op == tlog.OpPut && e.ValueHash == sha256.Sum256(value)
 		b.definition, b.definition.Value = e, value

@@ -2,6 +2,7 @@ package prove
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -12,16 +13,16 @@ import (
 // showCurrent shows the newest version of each candidate's key, and the rows that decide whether
 // that version is a result.
 func (b *indexProver) showCurrent() error {
-	keys, hasRow := make([][]byte, len(b.rows)), make(map[uint64]bool, len(b.rows))
-	for i, row := range b.rows {
-		keys[i], hasRow[row.Seq] = row.Key, true
+	hasRow := make(map[uint64]bool, len(b.rows))
+	for _, row := range b.rows {
+		hasRow[row.Seq] = true
 	}
-	slices.SortFunc(keys, bytes.Compare)
+	keys, seqs := newestByKey(b.rows)
 	gapsOf := make(map[string][]rowGap)
 	for _, gap := range b.gaps {
 		gapsOf[string(gap.first.Key)] = append(gapsOf[string(gap.first.Key)], gap)
 	}
-	return b.showNewest(slices.CompactFunc(keys, bytes.Equal), b.asOf, func(newest ledger.Entry) error {
+	return b.showNewest(keys, seqs, b.asOf, func(newest ledger.Entry) error {
 		isResult := hasRow[newest.Seq]
 		for _, gap := range gapsOf[string(newest.Key)] {
 			found, err := b.splitGap(&gap, newest.Seq)
@@ -35,6 +36,24 @@ func (b *indexProver) showCurrent() error {
 		}
 		return nil
 	})
+}
+
+// newestByKey returns the distinct keys of rows in order, and for each the seq of its newest row.
+func newestByKey(rows []shownRow) (keys [][]byte, seqs []uint64) {
+	sorted := make([]*shownRow, len(rows))
+	for i := range rows {
+		sorted[i] = &rows[i]
+	}
+	slices.SortFunc(sorted, func(x, y *shownRow) int {
+		return cmp.Or(bytes.Compare(x.Key, y.Key), cmp.Compare(y.Seq, x.Seq))
+	})
+	sorted = slices.CompactFunc(sorted, func(x, y *shownRow) bool { return bytes.Equal(x.Key, y.Key) })
+
+	keys, seqs = make([][]byte, len(sorted)), make([]uint64, len(sorted))
+	for i, row := range sorted {
+		keys[i], seqs[i] = row.Key, row.Seq
+	}
+	return keys, seqs
 }
 
 // splitGap reports whether a gap has the row of the version seq. If so, it shows that row.
@@ -59,11 +78,12 @@ func (b *indexProver) splitGap(gap *rowGap, seq uint64) (found bool, err error) 
 
 // showNewest shows the newest version of each key among the first asOf entries, and its absence
 // from all newer links. The keys must be sorted and distinct. It calls found with each version.
-func (b *indexProver) showNewest(keys [][]byte, asOf uint64, found func(ledger.Entry) error) (err error) {
+// knownSeqs is as in locateKeys.
+func (b *indexProver) showNewest(keys [][]byte, knownSeqs []uint64, asOf uint64, found func(ledger.Entry) error) (err error) {
 	c := b.chain.before(asOf)
 	hasFilters := slices.ContainsFunc(c, func(t link) bool { return t.filter != nil })
 	if hasFilters {
-		_, err = b.prover.locateKeys(c, keys, asOf-1, func(i int) *excerpt { return b.excerpts[i] })
+		_, err = b.prover.locateKeys(c, keys, knownSeqs, asOf-1, func(i int) *excerpt { return b.excerpts[i] })
 	}
 	for i := len(c) - 1; i >= 0 && err == nil; i-- {
 		x := b.excerpts[i]
@@ -98,7 +118,7 @@ func (b *indexProver) showHistory() error {
 
 // showVersion shows a version that the link must have, and adds it to the results.
 func (b *indexProver) showVersion(x *excerpt, key []byte, seq uint64) error {
-	ordinal, err := x.search(key, seq)
+	ordinal, err := x.position(key, seq)
 	if err != nil {
 		return err
 	}
@@ -125,7 +145,7 @@ func (b *indexProver) showDeclaration(asOf uint64) error {
 	if b.Reach == nil {
 		return nil
 	}
-	return b.showNewest([][]byte{index.DeclarationKey(b.Definition.ID)}, asOf, func(e ledger.Entry) error {
+	return b.showNewest([][]byte{index.DeclarationKey(b.Definition.ID)}, nil, asOf, func(e ledger.Entry) error {
 		b.supplement = index.ParseDeclaration(e.ContentType)
 		return nil
 	})

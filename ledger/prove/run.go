@@ -148,29 +148,47 @@ func (r *run) skipVersions(key []byte, minSeq uint64, afterVersion bool) error {
 // prove proves the run's records in the segment's tree, and verifies the proof. Only the compact
 // form can have gaps.
 func (r *run) prove(compact bool) (out RunOfSegment, err error) {
+	if compact {
+		hashes, err := r.t.MultiProof(r.ordinals)
+		if err != nil {
+			return out, err
+		}
+		return r.checkCompact(hashes)
+	}
+
 	first, last := r.ordinals[0], r.ordinals[len(r.ordinals)-1]
+	out = RunOfSegment{First: first, Records: r.records}
+	if out.FirstProof, err = r.t.Inclusion(first); err != nil {
+		return out, err
+	}
+	if out.LastProof, err = r.t.Inclusion(last); err != nil {
+		return out, err
+	}
+	if err := merkle.VerifyRun(r.hashLeaves(), first, r.t.Entries, out.FirstProof, out.LastProof, r.t.Root); err != nil {
+		return out, r.mismatchError(err)
+	}
+	return out, nil
+}
+
+// checkCompact verifies the multi-proof of the run's records, and returns the compact form.
+func (r *run) checkCompact(hashes []merkle.Hash) (RunOfSegment, error) {
+	out := RunOfSegment{First: r.ordinals[0], Records: r.records, Ordinals: r.ordinals, Hashes: hashes}
+	if err := merkle.VerifyMulti(r.hashLeaves(), r.ordinals, r.t.Entries, hashes, r.t.Root); err != nil {
+		return out, r.mismatchError(err)
+	}
+	return out, nil
+}
+
+func (r *run) hashLeaves() []merkle.Hash {
 	leaves := make([]merkle.Hash, len(r.records))
 	for i, record := range r.records {
 		leaves[i] = merkle.LeafHash(record)
 	}
-	out = RunOfSegment{First: first, Records: r.records}
-	if compact {
-		out.Ordinals = r.ordinals
-		if out.Hashes, err = r.t.MultiProof(r.ordinals); err != nil {
-			return out, err
-		}
-		err = merkle.VerifyMulti(leaves, r.ordinals, r.t.Entries, out.Hashes, r.t.Root)
-	} else {
-		if out.FirstProof, err = r.t.Inclusion(first); err != nil {
-			return out, err
-		}
-		if out.LastProof, err = r.t.Inclusion(last); err != nil {
-			return out, err
-		}
-		err = merkle.VerifyRun(leaves, first, r.t.Entries, out.FirstProof, out.LastProof, r.t.Root)
-	}
-	if err != nil {
-		return out, r.t.CorruptError(fmt.Sprintf("the entries at ordinals %d to %d: %v", first, last, err))
-	}
-	return out, nil
+	return leaves
+}
+
+// mismatchError returns the error for records whose proof does not lead to the link's root.
+func (r *run) mismatchError(cause error) error {
+	first, last := r.ordinals[0], r.ordinals[len(r.ordinals)-1]
+	return r.t.CorruptError(fmt.Sprintf("the entries at ordinals %d to %d: %v", first, last, cause))
 }

@@ -94,7 +94,7 @@ func (b *stateProver) proveParts() error {
 		if err != nil {
 			return err
 		}
-		p.Parts[i], err = x.provePart()
+		p.Parts[i], err = x.provePart(b.ledger)
 		return err
 	})
 }
@@ -105,7 +105,7 @@ func (b *stateProver) locateKeys() error {
 		return nil
 	}
 	slices.SortFunc(b.pending, bytes.Compare)
-	newest, err := b.prover.locateKeys(b.chain, slices.CompactFunc(b.pending, bytes.Equal), b.proof.Size-1,
+	newest, err := b.prover.locateKeys(b.chain, slices.CompactFunc(b.pending, bytes.Equal), nil, b.proof.Size-1,
 		func(i int) *excerpt { return &b.part(len(b.chain) - 1 - i).excerpt })
 	for _, e := range newest {
 		if e != nil {
