@@ -113,6 +113,45 @@ func TestStateProofsOfEvictedSegments(t *testing.T) {
 	}
 }
 
+// TestQueryProofOfManyTiles has a result in each of enough leaf tiles to be proven in shares.
+func TestQueryProofOfManyTiles(t *testing.T) {
+	const results, perResult = 4 * ledger.MinShare, 300
+	c, l := ledger.NewCluster(t), ledger.NewReplica(t, func(o *ledger.Options) { o.BlockBytes, o.SealBytes = 0, 1<<30 }).Ledger()
+	apply := func(data []byte, err error) {
+		testkit.NoError(t, err)
+		c.Add(data)
+		c.Feed(l)
+	}
+	field, _ := index.NewField("a", index.Text)
+	apply(command.EncodeAddIndex("", index.Definition{Name: "i", Fields: []index.Field{field}}))
+	for x := l.Indexes().Building(); x != nil; x = l.Indexes().Building() {
+		apply(l.NextBackfill(x, 10))
+	}
+	for result := range results {
+		var w command.Write
+		for i := range perResult {
+			w.Ops = append(w.Ops, ledger.WriteOp{Op: tlog.OpPut, Key: fmt.Appendf(nil, "%d/%d", result, i), Value: fmt.Appendf(nil, `{"a":"%d"}`, i)})
+		}
+		apply(command.EncodeIndexed(&w, command.Lookups{}, l.Indexes()))
+	}
+	c.Seal(l)
+	c.RecordFilters(l)
+
+	x := l.Indexes().Find("i")
+	span, _ := x.Span(index.Query{Eq: []string{"7"}})
+	for _, isHistory := range []bool{false, true} {
+		o := prove.IndexProofOptions{Definition: x.Definition, Span: span, History: isHistory, Values: true}
+		p, err := prove.New(l).ProveIndexState(o, stateproof.Held{}, nil)
+		s := verifyState(t, p, err)
+		if len(p.Puts) != results+1 { // and the definition
+			t.Errorf("with history %t: %d puts, want %d", isHistory, len(p.Puts), results+1)
+		}
+		for result := 0; result < results && !isHistory; result++ {
+			wantNewest(t, s, fmt.Sprint(result, "/7"), true)
+		}
+	}
+}
+
 // BenchmarkProveState proves and verifies keys of the oldest segment, for a client that holds a view.
 // The proofs have no values.
 func BenchmarkProveState(b *testing.B) {
