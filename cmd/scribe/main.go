@@ -15,6 +15,7 @@ import (
 )
 
 func main() {
+	postponeFirstCollection(os.Getenv)
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
 	stderr := openStderr()

@@ -8,15 +8,16 @@ import (
 	"fmt"
 	"iter"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/scribe-ledger/scribe/internal/base/lazy"
 )
 
 // redactedType is the content type of the value that replaces a redacted revision.
 const redactedType = "application/vnd.scribe.redacted+json"
 
-var dropStatement = regexp.MustCompile(`(?i)^\s*DROP\s+TABLE\s+"?(\w+)`)
+var dropStatement = lazy.Regexp(`(?i)^\s*DROP\s+TABLE\s+"?(\w+)`)
 
 // A block is a transaction in a QLDB journal.
 type block struct {
@@ -189,7 +190,7 @@ func (j *journal) link(b *block) error {
 // split, apply emits all parts but the last.
 func (j *journal) apply(b *block, emit func(*transaction) error) (*transaction, error) {
 	for _, s := range b.Info.Statements {
-		if m := dropStatement.FindStringSubmatch(s.Statement); m != nil {
+		if m := dropStatement().FindStringSubmatch(s.Statement); m != nil {
 			j.dropped[m[1]] = true
 		}
 	}

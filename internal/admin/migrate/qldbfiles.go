@@ -13,12 +13,13 @@ import (
 	"iter"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/scribe-ledger/scribe/internal/base/lazy"
 )
 
 // maxLineBytes limits a block and a manifest. A QLDB transaction has at most 4 MB.
@@ -29,9 +30,9 @@ var (
 	// the error can name the conversion script.
 	dataExtensions = []string{".json", ".jsonl", ".ndjson", ".ion"}
 	// dataName matches the name of a data file: STRAND.FIRST-LAST.json.
-	dataName = regexp.MustCompile(`^([^.]+)\.\d+-(\d+)\.`)
+	dataName = lazy.Regexp(`^([^.]+)\.\d+-(\d+)\.`)
 	// ionText matches the start of Ion text, whose field names have no quotes.
-	ionText = regexp.MustCompile(`^(\$ion|\{\s*[A-Za-z])`)
+	ionText = lazy.Regexp(`^(\$ion|\{\s*[A-Za-z])`)
 )
 
 // A dataFile holds consecutive blocks of a journal.
@@ -160,7 +161,7 @@ func readBlocks(path string) iter.Seq2[*block, error] {
 			strand, last = b.Address.StrandID, *b.Address.SequenceNo
 			return emit(b)
 		})
-		m := dataName.FindStringSubmatch(filepath.Base(path))
+		m := dataName().FindStringSubmatch(filepath.Base(path))
 		if err == nil && m != nil && (strand == m[1] || strand == "") && m[2] != strconv.FormatInt(last, 10) {
 			return fmt.Errorf("%s does not end with block %s, as its name says; download it again", path, m[2])
 		}
@@ -172,7 +173,7 @@ func (b *block) parse(line []byte) error {
 	switch {
 	case bytes.HasPrefix(line, []byte("\xe0\x01\x00\xea")):
 		return errors.New("this is binary Ion; " + ionRemedy)
-	case ionText.Match(line), strings.Contains(b.place, ".ion, line ") && !json.Valid(line):
+	case ionText().Match(line), strings.Contains(b.place, ".ion, line ") && !json.Valid(line):
 		return errors.New("this is Ion text; " + ionRemedy)
 	}
 	if err := json.Unmarshal(line, b); err != nil {

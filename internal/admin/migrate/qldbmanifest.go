@@ -2,14 +2,15 @@ package migrate
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/scribe-ledger/scribe/internal/base/lazy"
 )
 
 // listedName matches a data file in a final manifest, whether that is JSON or Ion text.
-var listedName = regexp.MustCompile(`([^"/]+\.(\d{1,18})-(\d{1,18})\.\w+)"`)
+var listedName = lazy.Regexp(`([^"/]+\.(\d{1,18})-(\d{1,18})\.\w+)"`)
 
 // A listing holds the blocks of each data file that a final manifest lists, by file name.
 type listing map[string]blockRange
@@ -26,7 +27,7 @@ func (l listing) isExcluded(path string) bool {
 	}
 	for b, err := range readBlocks(path) {
 		if err != nil {
-			return !hasBlocks && !dataName.MatchString(name)
+			return !hasBlocks && !dataName().MatchString(name)
 		}
 		hasBlocks = true
 		if !l.hasBlock(*b.Address.SequenceNo) {
@@ -63,7 +64,7 @@ func readManifests(manifests, paths []string) (listing, error) {
 			continue
 		}
 		if err := readLines(path, func(line []byte, _ int) error {
-			for _, m := range listedName.FindAllSubmatch(line, -1) {
+			for _, m := range listedName().FindAllSubmatch(line, -1) {
 				if !has[string(m[1])] {
 					return fmt.Errorf("%s lists %s, which is missing; download the whole export and name its directory", path, m[1])
 				}

@@ -14,10 +14,10 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"time"
 
+	"github.com/scribe-ledger/scribe/internal/base/lazy"
 	"github.com/scribe-ledger/scribe/internal/base/userfile"
 )
 
@@ -98,12 +98,12 @@ func (a *Authority) WritingTo(dir string) *Authority {
 }
 
 var (
-	hostName = regexp.MustCompile(`^([A-Za-z0-9_]([A-Za-z0-9_-]*[A-Za-z0-9_])?\.)*[A-Za-z0-9_]([A-Za-z0-9_-]*[A-Za-z0-9_])?$`)
-	fileName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9._-]{0,63}$`)
+	hostName = lazy.Regexp(`^([A-Za-z0-9_]([A-Za-z0-9_-]*[A-Za-z0-9_])?\.)*[A-Za-z0-9_]([A-Za-z0-9_-]*[A-Za-z0-9_])?$`)
+	fileName = lazy.Regexp(`^[A-Za-z0-9_][A-Za-z0-9._-]{0,63}$`)
 )
 
 // IsHostName reports whether a certificate can name a host as text, which is not a wildcard.
-func IsHostName(text string) bool { return len(text) <= 253 && hostName.MatchString(text) }
+func IsHostName(text string) bool { return len(text) <= 253 && hostName().MatchString(text) }
 
 // Issue writes a certificate and its key to NAME.pem and NAME-key.pem in the CA's directory. hosts
 // lists a node's names, wildcards and IP addresses, and may include a Member URI that identifies
@@ -112,7 +112,7 @@ func IsHostName(text string) bool { return len(text) <= 253 && hostName.MatchStr
 func (a *Authority) Issue(role Role, name string, hosts []string, lifetime time.Duration, now time.Time, overwrite bool,
 ) (expires time.Time, err error) {
 	// The name ca would collide with the CA's own files, and NAME-key with the key file of NAME.
-	if !fileName.MatchString(name) || name == caName || strings.HasSuffix(name, "-key") {
+	if !fileName().MatchString(name) || name == caName || strings.HasSuffix(name, "-key") {
 		return expires, fmt.Errorf("invalid certificate name %q: it is used as a file name, so it must consist of letters, "+
 			"digits, dots, dashes and underscores, and must not be ca or end in -key", name)
 	}

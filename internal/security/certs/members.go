@@ -7,9 +7,10 @@ import (
 	"fmt"
 	"net"
 	"net/url"
-	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/scribe-ledger/scribe/internal/base/lazy"
 )
 
 // A Member is the identity that a certificate gives a node, as the URI scribe://LEDGER/node/ID.
@@ -20,11 +21,11 @@ type Member struct {
 
 const memberScheme = "scribe"
 
-var ledgerName = regexp.MustCompile(`^[a-z0-9]([a-z0-9.-]{0,61}[a-z0-9])?$`)
+var ledgerName = lazy.Regexp(`^[a-z0-9]([a-z0-9.-]{0,61}[a-z0-9])?$`)
 
 // CheckLedgerName returns an error unless name can be the Ledger of a Member.
 func CheckLedgerName(name string) error {
-	if !ledgerName.MatchString(name) {
+	if !ledgerName().MatchString(name) {
 		return fmt.Errorf("invalid name %q: expected at most 63 lowercase letters, digits, dots and dashes, "+
 			"with a letter or a digit at each end", name)
 	}
@@ -37,7 +38,7 @@ func memberOf(uri *url.URL) (m Member, ok bool) {
 	id, found := strings.CutPrefix(uri.Path, "/node/")
 	m.Ledger = uri.Host
 	m.ID, _ = strconv.ParseUint(id, 10, 64) // 0 on error, which is invalid
-	return m, found && m.ID != 0 && ledgerName.MatchString(m.Ledger) && uri.String() == m.String()
+	return m, found && m.ID != 0 && ledgerName().MatchString(m.Ledger) && uri.String() == m.String()
 }
 
 var errNoMemberURI = errors.New("the certificate names no member of a ledger")

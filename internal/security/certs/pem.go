@@ -5,9 +5,9 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"fmt"
-	"regexp"
 	"strings"
 
+	"github.com/scribe-ledger/scribe/internal/base/lazy"
 	"github.com/scribe-ledger/scribe/internal/base/plaintext"
 )
 
@@ -20,9 +20,9 @@ type pemBlock struct {
 var (
 	// joinedBlocks matches the point at which two files were concatenated, if the first had no
 	// final newline.
-	joinedBlocks = regexp.MustCompile(`(-----END [^-]+-----)[\s\x{feff}]*(-----BEGIN )`)
+	joinedBlocks = lazy.Regexp(`(-----END [^-]+-----)[\s\x{feff}]*(-----BEGIN )`)
 	// strayLine matches the remains of a block's first or last line, or the start of its contents.
-	strayLine = regexp.MustCompile(`(?i:-----(BEGIN|END))|(BEGIN|END) [A-Z0-9 ]*(CERTIFICATE|KEY)|^MI[A-Za-z0-9+/]{60,}`)
+	strayLine = lazy.Regexp(`(?i:-----(BEGIN|END))|(BEGIN|END) [A-Z0-9 ]*(CERTIFICATE|KEY)|^MI[A-Za-z0-9+/]{60,}`)
 )
 
 // misreadDashes is what the dashes of a block become if UTF-8 is appended to a UTF-16 file.
@@ -49,7 +49,7 @@ func decodePEM(data string) (blocks []pemBlock, problem string) {
 			continue
 		}
 
-		for line := range strings.Lines(joinedBlocks.ReplaceAllString(whole, "$1\n$2")) {
+		for line := range strings.Lines(joinedBlocks().ReplaceAllString(whole, "$1\n$2")) {
 			line = strings.TrimSpace(line)
 			begins := strings.HasPrefix(line, "-----BEGIN ")
 			switch {
@@ -58,7 +58,7 @@ func decodePEM(data string) (blocks []pemBlock, problem string) {
 				return nil, malformed(first)
 			case begins:
 				first = number
-			case first == 0 && strayLine.MatchString(line):
+			case first == 0 && strayLine().MatchString(line):
 				// This block has lost its first line, or that line is mangled.
 				return nil, malformed(number)
 			case first == 0:

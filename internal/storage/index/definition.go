@@ -11,6 +11,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/scribe-ledger/scribe/internal/base/lazy"
 	"github.com/scribe-ledger/scribe/internal/storage/jsonfilter"
 	"github.com/scribe-ledger/scribe/internal/storage/system"
 )
@@ -56,7 +57,7 @@ func NewField(path string, t Type) (Field, error) {
 }
 
 // foreignPath matches a subscript, a wildcard or the whole value in JSONPath or a filter.
-var foreignPath = compileOnce(`\[(\d*|\*|['"].*)\]|(^|\.)\*($|\.)|^\$$`)
+var foreignPath = lazy.Regexp(`\[(\d*|\*|['"].*)\]|(^|\.)\*($|\.)|^\$$`)
 
 // ParseField is like NewField, for a path that a person has typed. It removes a leading "$." and
 // rejects all other JSONPath syntax. Such syntax would otherwise be taken as a member's name, which

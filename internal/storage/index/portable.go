@@ -2,22 +2,18 @@ package index
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
-	"sync"
 	"unicode/utf8"
+
+	"github.com/scribe-ledger/scribe/internal/base/lazy"
 )
 
 // The verifier of a proof computes the span from the query's texts, so they are restricted to a
 // syntax that every language can parse identically.
 var (
-	portableNumber = compileOnce(`^[+-]?(\d+\.?\d*|\.\d+)([eE][+-]?\d{1,9})?$`)
-	portableTime   = compileOnce(`^\d{4}-\d\d-\d\d([Tt ]\d\d:\d\d:\d\d(\.\d{1,9})?([Zz]|[+-]([01]\d|2[0-3]):[0-5]\d))?$`)
+	portableNumber = lazy.Regexp(`^[+-]?(\d+\.?\d*|\.\d+)([eE][+-]?\d{1,9})?$`)
+	portableTime   = lazy.Regexp(`^\d{4}-\d\d-\d\d([Tt ]\d\d:\d\d:\d\d(\.\d{1,9})?([Zz]|[+-]([01]\d|2[0-3]):[0-5]\d))?$`)
 )
-
-func compileOnce(pattern string) func() *regexp.Regexp {
-	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(pattern) })
-}
 
 // PortableSpan is like Span, but accepts only the syntax of docs/reference/format/index-proof.md.
 func (d *Definition) PortableSpan(q Query) (Span, error) {

@@ -36,6 +36,7 @@ var layers = []map[string]string{
 		"internal/base/humanize":      "",
 		"internal/storage/jsonfilter": "",
 		"internal/base/keyprefix":     "",
+		"internal/base/lazy":          "",
 		"internal/base/logflow":       "",
 		"internal/base/metricset":     "",
 		"internal/server/opfield":     "",
@@ -64,7 +65,7 @@ var layers = []map[string]string{
 		"internal/base/userfile":  "vfs",
 	},
 	{
-		"internal/admin/bulk/xlsx":   "spool",
+		"internal/admin/bulk/xlsx":   "lazy spool",
 		"internal/cluster/condition": "vfs",
 		"internal/server/listwire":   "merkle wire",
 		"internal/security/position": "merkle",
@@ -73,7 +74,7 @@ var layers = []map[string]string{
 		"internal/cluster/transport": "backoff dial logflow quota raft socket",
 		"internal/security/access":   "wire",
 		"internal/security/awskms":   "dial",
-		"internal/security/certs":    "dial plaintext reload userfile",
+		"internal/security/certs":    "dial lazy plaintext reload userfile",
 		"internal/server/admission":  "quota",
 		"internal/server/httpserver": "backoff metricset socket",
 		"internal/server/jsonenc":    "merkle",
@@ -102,7 +103,7 @@ var layers = []map[string]string{
 		"internal/security/trust":    "merkle plaintext reload sign tlog userfile vfs",
 		"internal/storage/folder":    "objstore vfs watchdog",
 		"internal/storage/ownership": "condition merkle objstore stepwise vfs",
-		"internal/storage/index":     "access jsonfilter system tlog",
+		"internal/storage/index":     "access jsonfilter lazy system tlog",
 	},
 	{
 		"internal/security/stateproof": "access index merkle system tlog wire",
@@ -125,7 +126,7 @@ var layers = []map[string]string{
 		"witness":                     "cosig dial merkle metricset sign",
 	},
 	{
-		"internal/admin/bulk/datafile": "client erasure humanize integer plaintext spool system xlsx",
+		"internal/admin/bulk/datafile": "client erasure humanize integer lazy plaintext spool system xlsx",
 		"internal/security/masterkey":  "backoff dial plaintext subject",
 		"internal/server/request":      "access command erasure integer jsonfilter listwire opfield tlog",
 		"internal/storage/keybackup":   "archive erasure manifest objstore subject vfs",
@@ -182,7 +183,7 @@ var layers = []map[string]string{
 		"internal/admin/inspect": `access archive bootstrap command humanize identity ledger
 			manifest objstore raft segfile sstable thintail tlog vfs wal`,
 		"internal/admin/lake":      "client history objstore spool tlog vfs",
-		"internal/admin/migrate":   "access client dial history humanize spool system tlog",
+		"internal/admin/migrate":   "access client dial history humanize lazy spool system tlog",
 		"internal/admin/reconcile": "access accounts client command erasure index integer manifest merkle percent recovery system terms tlog transfer userfile",
 		"internal/storage/readonly": `access accounts archive clock condition erasure index ledger merkle metricset
 			nodeapi objstore prove quota raft sign stateproof subject tier tlog vfs`,

@@ -3,11 +3,12 @@ package datafile
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/tidwall/gjson"
+
+	"github.com/scribe-ledger/scribe/internal/base/lazy"
 )
 
 // columns is the set of columns of an output table: the fields of all rows, in order of first
@@ -102,12 +103,12 @@ func (w *Writer) writeRow(cells []string) error {
 }
 
 // number matches -5, +1.5e3, -1.234,50, -1 234 and -5%.
-var number = regexp.MustCompile(`^[-+]?[.,]?\d+([.,' \x{a0}\x{202f}]\d+)*\.?([eE][-+]?\d+)?%?$`)
+var number = lazy.Regexp(`^[-+]?[.,]?\d+([.,' \x{a0}\x{202f}]\d+)*\.?([eE][-+]?\d+)?%?$`)
 
-func isNumber(cell string) bool { return number.MatchString(cell) }
+func isNumber(cell string) bool { return number().MatchString(cell) }
 
 // signedAmount matches -$400.00 and -3.20 €. It allows no letter, because -R$5 and -EUR5 refer to cells.
-var signedAmount = regexp.MustCompile(`^[-+](\p{Sc}[ \x{a0}]?` + amountDigits + `|` + amountDigits + `[ \x{a0}\x{202f}]?\p{Sc})$`)
+var signedAmount = lazy.Regexp(`^[-+](\p{Sc}[ \x{a0}]?` + amountDigits + `|` + amountDigits + `[ \x{a0}\x{202f}]?\p{Sc})$`)
 
 const amountDigits = `[.,]?\d+([.,' \x{a0}\x{202f}]\d+)*`
 
@@ -122,7 +123,7 @@ func resemblesFormula(cell string) bool {
 // needsEscape reports whether an export prefixes cell with an apostrophe. That includes every cell
 // that looks escaped already, so that removing one apostrophe always restores the cell.
 func needsEscape(cell string) bool {
-	return resemblesFormula(cell) && !signedAmount.MatchString(strings.TrimSpace(cell))
+	return resemblesFormula(cell) && !signedAmount().MatchString(strings.TrimSpace(cell))
 }
 
 // isEscaped reports whether an export can have added the first character of cell. That includes an

@@ -6,12 +6,14 @@ import (
 	"strings"
 
 	"golang.org/x/text/currency"
+
+	"github.com/scribe-ledger/scribe/internal/base/lazy"
 )
 
 // These patterns split an amount around the word that precedes or follows its digits.
 var (
-	leadingWord  = regexp.MustCompile(`^([-+−(\s\pZ]*)(\pL+(?:/\.?|[$.])?)((?:[-+−(\s\pZ]+[.,]?)?\d.*)$`)
-	trailingWord = regexp.MustCompile(`^(.*\d[-)\s\pZ]*)(\pL+[$.]?)([-)\s\pZ]*)$`)
+	leadingWord  = lazy.Regexp(`^([-+−(\s\pZ]*)(\pL+(?:/\.?|[$.])?)((?:[-+−(\s\pZ]+[.,]?)?\d.*)$`)
+	trailingWord = lazy.Regexp(`^(.*\d[-)\s\pZ]*)(\pL+[$.]?)([-)\s\pZ]*)$`)
 )
 
 // localCurrencies lists the usual signs that have letters, in lower case and without a final point. It
@@ -25,7 +27,7 @@ var localCurrencies = []string{
 // cutCurrencyName removes a currency that is written with letters from trimmed text, such as EUR, R$ or
 // kr. If there is none, or if the text has another currency too, name is "" and rest is text.
 func cutCurrencyName(text string) (name, rest string) {
-	for _, pattern := range []*regexp.Regexp{leadingWord, trailingWord} {
+	for _, pattern := range []*regexp.Regexp{leadingWord(), trailingWord()} {
 		match := pattern.FindStringSubmatch(text)
 		if match == nil || !isCurrencyName(match[2]) {
 			continue

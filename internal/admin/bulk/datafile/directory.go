@@ -8,25 +8,25 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"strings"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/lazy"
 )
 
 var (
 	// metadataName matches what version control systems, file managers and office programs leave in a
 	// directory.
-	metadataName = regexp.MustCompile(`^(\.(git|hg|svn|bzr|jj|DS_Store|Spotlight-V100|Trashes|fseventsd|_.+|~lock\..+#)|` +
+	metadataName = lazy.Regexp(`^(\.(git|hg|svn|bzr|jj|DS_Store|Spotlight-V100|Trashes|fseventsd|_.+|~lock\..+#)|` +
 		`__MACOSX|~\$.+\.(doc|xls|ppt)[xm]?|(?i:thumbs\.db|desktop\.ini))$`)
 
 	// secretPath matches the usual places of credentials.
-	secretPath = regexp.MustCompile(`(^|/)(\.(env(\.[^/]+)?|envrc|netrc|npmrc|pypirc|pgpass|htpasswd|git-credentials)|` +
+	secretPath = lazy.Regexp(`(^|/)(\.(env(\.[^/]+)?|envrc|netrc|npmrc|pypirc|pgpass|htpasswd|git-credentials)|` +
 		`[^/]+\.env|\.(ssh|aws|gnupg)/.+|\.kube/config|\.docker/config\.json|id_(rsa|dsa|ecdsa|ed25519))$`)
 
 	// secretContent matches the start of a PEM private key, a signing key or an access key.
-	secretContent = regexp.MustCompile(`^\x{feff}?\s*(-----BEGIN [A-Z ]*PRIVATE KEY|PRIVATE\+KEY\+|scribe_[0-9A-Za-z]{52}\s*$)`)
+	secretContent = lazy.Regexp(`^\x{feff}?\s*(-----BEGIN [A-Z ]*PRIVATE KEY|PRIVATE\+KEY\+|scribe_[0-9A-Za-z]{52}\s*$)`)
 )
 
 // ReadDirectory produces a record for each regular file under dir, keyed by its relative path. It
@@ -98,7 +98,7 @@ type fileFilter struct {
 
 // skipsMetadata reports whether a file or directory is skipped as metadata, and counts it if so.
 func (f *fileFilter) skipsMetadata(name string) bool {
-	if f.all || !metadataName.MatchString(filepath.Base(name)) {
+	if f.all || !metadataName().MatchString(filepath.Base(name)) {
 		return false
 	}
 	f.skippedMetadata.add(strconv.Quote(name))
@@ -123,7 +123,7 @@ func isSecret(key string, content []byte) bool {
 	case ".example", ".sample", ".template", ".dist", ".pub":
 		return false
 	}
-	return secretPath.MatchString(key) || secretContent.Match(content[:min(len(content), 256)])
+	return secretPath().MatchString(key) || secretContent().Match(content[:min(len(content), 256)])
 }
 
 func (f *fileFilter) report(note func(string)) {

@@ -5,11 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/tidwall/gjson"
+
+	"github.com/scribe-ledger/scribe/internal/base/lazy"
 )
 
 // This file reads JSON documents that wrap their records in a list, such as {"Records": [...]}. A
@@ -223,7 +224,7 @@ func findLists(object gjson.Result, prefix string, depth int) (lists []wrappedLi
 }
 
 // shellWord matches text that a shell passes on unchanged.
-var shellWord = regexp.MustCompile(`^[\w.@:/-]{1,80}$`)
+var shellWord = lazy.Regexp(`^[\w.@:/-]{1,80}$`)
 
 // suggestList returns advice that names the lists of objects in a document, or "" if it has none. It
 // prefers the lists whose objects have the fields of the key.
@@ -237,7 +238,7 @@ func (r *reader) suggestList(document []byte) string {
 	}
 	var flags tally
 	for _, l := range lists {
-		if shellWord.MatchString(l.path) {
+		if shellWord().MatchString(l.path) {
 			flags.add("--records " + l.path)
 		} else {
 			flags.add("--records " + quoteExcerpt(l.path))

@@ -4,19 +4,20 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/scribe-ledger/scribe/internal/base/lazy"
 )
 
 // sampleRows is how many rows are searched for the header.
 const sampleRows = 100
 
 // numericName matches numeric text that is common in column names, such as 2026 and 2fa.
-var numericName = regexp.MustCompile(`^((19|20)\d\d|\d\pL+)$`)
+var numericName = lazy.Regexp(`^((19|20)\d\d|\d\pL+)$`)
 
 // numberedName matches column names such as R1 and top10, whose letters may also be a currency.
-var numberedName = regexp.MustCompile(`^\pL+\d+$`)
+var numberedName = lazy.Regexp(`^\pL+\d+$`)
 
 // header is the row that names a table's columns. If the file has none, it holds the names from
 // Columns and its line is 0.
@@ -31,7 +32,7 @@ type header struct {
 // isLabelAndValue reports whether the header looks like a line of a preamble, such as
 // "Date;2026-04-01".
 func (h *header) isLabelAndValue() bool {
-	isValue := func(name string) bool { return kindOf(name) == figureCell && !numericName.MatchString(name) }
+	isValue := func(name string) bool { return kindOf(name) == figureCell && !numericName().MatchString(name) }
 	return h.line > 0 && slices.ContainsFunc(h.cells, isValue)
 }
 
@@ -126,7 +127,7 @@ func (r *reader) isHeaderAssumed() bool {
 // resemblesData reports whether a column name is a number or an amount, such as -$49.25 or 3,10 EUR.
 // Taking such a row as the header would lose the first record.
 func resemblesData(name string) bool {
-	if numberedName.MatchString(name) {
+	if numberedName().MatchString(name) {
 		return false
 	}
 
@@ -142,7 +143,7 @@ func (r *reader) columnNames(header row) ([]string, error) {
 	}
 	unconfirmed := r.isHeaderAssumed()
 	isLogLine := len(names) == 1 && r.extension == ".log" && strings.Contains(names[0], " ")
-	if unconfirmed && r.Format == "" && (isLogLine || clockPattern.MatchString(names[0])) {
+	if unconfirmed && r.Format == "" && (isLogLine || clockPattern().MatchString(names[0])) {
 		return nil, fmt.Errorf("%s looks like a log line, not a header; %s, and --header-line %d confirms the header",
 			r.quoteRow(header), logHint, header.line)
 	}

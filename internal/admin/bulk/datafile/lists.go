@@ -2,18 +2,18 @@ package datafile
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/scribe-ledger/scribe/internal/admin/bulk/xlsx"
 	"github.com/scribe-ledger/scribe/internal/base/humanize"
+	"github.com/scribe-ledger/scribe/internal/base/lazy"
 )
 
 // listPattern matches integers with commas between them, such as 7, 2,2 and 100,200,300. It also matches
 // (2,2), which is a pair of coordinates or an accountant's negative number. The items of a list have no
 // leading zeros, unlike the digits of 3,00 or 1,000.
-var listPattern = regexp.MustCompile(`^[-+−(]?(0|[1-9]\d*)(,(0|[1-9]\d*))*\)?$`)
+var listPattern = lazy.Regexp(`^[-+−(]?(0|[1-9]\d*)(,(0|[1-9]\d*))*\)?$`)
 
 // A listReading is the evidence that a column of numbers holds lists of integers instead.
 type listReading struct {
@@ -25,7 +25,7 @@ type listReading struct {
 
 // observe takes the trimmed text of a cell that is not missing.
 func (l *listReading) observe(text string, stored xlsx.Value, line int) {
-	l.isRefuted = l.isRefuted || stored.Text != "" || !listPattern.MatchString(text)
+	l.isRefuted = l.isRefuted || stored.Text != "" || !listPattern().MatchString(text)
 	if !l.isRefuted && strings.Count(text, ",") > strings.Count(l.text, ",") {
 		l.text, l.line = strings.Clone(text), line
 	}

@@ -8,16 +8,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"unicode/utf8"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/base/lazy"
 )
 
 const logHint = "--lines imports a log with one record per line"
 
 // clockPattern matches the time in a log line.
-var clockPattern = regexp.MustCompile(`\d\d:\d\d:\d\d`)
+var clockPattern = lazy.Regexp(`\d\d:\d\d:\d\d`)
 
 // isPlainLog reports whether a pipe needs neither decompression nor decoding. It waits only for the
 // first read.

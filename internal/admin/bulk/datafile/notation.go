@@ -3,11 +3,12 @@ package datafile
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
 	"unicode"
+
+	"github.com/scribe-ledger/scribe/internal/base/lazy"
 )
 
 // A notation is one way to write the values of a type.
@@ -60,11 +61,11 @@ func cutSign(text string) (sign, rest string) {
 // patterns for the decimal mark and the thousands separator.
 func numberParser(mark, group string) func(string) string {
 	group = `[` + group + `'’ \x{a0}\x{202f}]`
-	pattern := regexp.MustCompile(`^(\d*|[1-9]\d{0,2}(?:` + group + `\d{3})+|[1-9]\d?(?:` + group + `\d\d)+` + group + `\d{3})` +
+	pattern := lazy.Regexp(`^(\d*|[1-9]\d{0,2}(?:` + group + `\d{3})+|[1-9]\d?(?:` + group + `\d\d)+` + group + `\d{3})` +
 		`(?:` + mark + `(\d+))?([eE][-+]?\d{1,3})?$`)
 	return func(text string) string {
 		sign, text := cutSign(text)
-		match := pattern.FindStringSubmatch(text)
+		match := pattern().FindStringSubmatch(text)
 		if match == nil || (match[1] == "" && match[2] == "") {
 			return ""
 		}
@@ -77,7 +78,7 @@ func numberParser(mark, group string) func(string) string {
 const localTime = "2006-01-02T15:04:05.999999999"
 
 // timePattern splits a timestamp into its date, time of day and zone.
-var timePattern = regexp.MustCompile(`^(.+?)(?:T|,? )(\d\d?:\d\d(?::\d\d(?:[.,]\d{1,9})?)?(?: ?[AP]M)?) ?(Z|UTC|[-+][\d:]+)?$`)
+var timePattern = lazy.Regexp(`^(.+?)(?:T|,? )(\d\d?:\d\d(?::\d\d(?:[.,]\d{1,9})?)?(?: ?[AP]M)?) ?(Z|UTC|[-+][\d:]+)?$`)
 
 // dateParser returns a function that rewrites a date or timestamp in ISO 8601. It accepts the given
 // layouts and those that are the same in every region.
@@ -85,7 +86,7 @@ func dateParser(regional ...string) func(string) string {
 	layouts := append([]string{"2006-1-2", "2006/1/2", "2006.1.2", "20060102",
 		"2-Jan-2006", "2 Jan 2006", "2 January 2006", "Jan 2, 2006", "January 2, 2006"}, regional...)
 	return func(text string) string {
-		match := timePattern.FindStringSubmatch(strings.ToUpper(text))
+		match := timePattern().FindStringSubmatch(strings.ToUpper(text))
 		if match == nil {
 			return reformatTime(text, time.DateOnly, layouts...)
 		}
@@ -101,8 +102,8 @@ func dateParser(regional ...string) func(string) string {
 
 // These patterns split a date or timestamp around a two-digit year.
 var (
-	shortYearLast  = regexp.MustCompile(`^(\d\d?[-/. ](?:\d\d?|\pL+)[-/. ])(\d\d)([ ,T].*)?$`)
-	shortYearFirst = regexp.MustCompile(`^()(\d\d)([-/.](?:\d\d?|\pL+)[-/.]\d\d?(?:[ ,T].*)?)$`)
+	shortYearLast  = lazy.Regexp(`^(\d\d?[-/. ](?:\d\d?|\pL+)[-/. ])(\d\d)([ ,T].*)?$`)
+	shortYearFirst = lazy.Regexp(`^()(\d\d)([-/.](?:\d\d?|\pL+)[-/.]\d\d?(?:[ ,T].*)?)$`)
 )
 
 // withCentury returns a date notation that also reads two-digit years, as the hundred years from first.
@@ -112,7 +113,7 @@ func (n notation) withCentury(first int) notation {
 		pattern = shortYearFirst
 	}
 	return notation{n.of, n.variant, func(text string) string {
-		if match := pattern.FindStringSubmatch(text); match != nil {
+		if match := pattern().FindStringSubmatch(text); match != nil {
 			year, _ := strconv.Atoi(match[2])
 			text = match[1] + strconv.Itoa(first+(year+100-first%100)%100) + match[3]
 		}

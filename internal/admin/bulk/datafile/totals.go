@@ -3,20 +3,21 @@ package datafile
 import (
 	"fmt"
 	"math"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/scribe-ledger/scribe/internal/base/lazy"
 )
 
 var (
 	// trailer matches the closing lines of database shells and reports, and DOS's end-of-file mark.
-	trailer = regexp.MustCompile(`(?i)^\s*(\(\d+ (rows?|records?|zeilen?|lignes?|filas?|righe|riga|linhas?|registros?|` +
+	trailer = lazy.Regexp(`(?i)^\s*(\(\d+ (rows?|records?|zeilen?|lignes?|filas?|righe|riga|linhas?|registros?|` +
 		`rijen|строк.?|行)[^)]*\)|\d+ (rows?|records?)(\(s\))? (selected|affected|returned|exported|in set).*|` +
 		`(page|seite) \d+ (of|von|/) \d+|\W*end of (report|file|data|list)\W*|completion time: .*|\x1a)\s*$`)
-	dashes = regexp.MustCompile(`--|==|__|──`)
+	dashes = lazy.Regexp(`--|==|__|──`)
 	// remark matches the start of a footnote or comment.
-	remark = regexp.MustCompile(`(?i)^\s*([#*]+ |©|(generated|exported|printed|created|downloaded|prepared|approved|` +
+	remark = lazy.Regexp(`(?i)^\s*([#*]+ |©|(generated|exported|printed|created|downloaded|prepared|approved|` +
 		`signed|erstellt) (on|at|by|am)\b|(generated|exported|sources?|notes?|quelle|stand):)`)
 )
 
@@ -48,7 +49,7 @@ func (t *table) classifySummary(r row) (evidence, string) {
 // isRule reports whether r is a line of dashes, such as sqlcmd and Markdown put below a header.
 func isRule(r row) bool {
 	hasText := func(cell string) bool { return strings.Trim(cell, "-=_+:| ─┼") != "" }
-	return !slices.ContainsFunc(r.cells, hasText) && slices.ContainsFunc(r.cells, dashes.MatchString)
+	return !slices.ContainsFunc(r.cells, hasText) && slices.ContainsFunc(r.cells, dashes().MatchString)
 }
 
 // totalEvidence returns the evidence that the current row is a total or subtotal.
@@ -135,9 +136,9 @@ func (t *table) footerEvidence(r row) evidence {
 	if len(r.cells) <= t.margin || slices.ContainsFunc(r.cells[t.margin+1:], isFilled) || !strings.ContainsAny(text, " :©\x1a") {
 		return noEvidence
 	}
-	isTrailer, isAlone := trailer.MatchString(text), len(t.names) > t.margin+1
+	isTrailer, isAlone := trailer().MatchString(text), len(t.names) > t.margin+1
 	switch {
-	case !isTrailer && !remark.MatchString(text):
+	case !isTrailer && !remark().MatchString(text):
 		return noEvidence
 	case isTrailer && t.window.isAtEnd() && strings.HasPrefix(strings.TrimLeft(text, " ("), strconv.Itoa(t.profile.rows)+" "):
 		return proof // it counts the rows above it

@@ -3,12 +3,12 @@ package datafile
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/scribe-ledger/scribe/internal/admin/bulk/xlsx"
+	"github.com/scribe-ledger/scribe/internal/base/lazy"
 )
 
 // Type is the type of a table's column.
@@ -36,7 +36,7 @@ func (o TypeOptions) IsSet() bool { return o.Infer || len(o.Named) > 0 }
 
 // identifierPattern matches digits that are probably no quantity, such as 007, a telephone number, a
 // card number, an IPv4 address or 12E3.
-var identifierPattern = regexp.MustCompile(`^(0\d|\pL+-\d|(\+[\d ]{8,}|\d{16,}|\d+[eE]\d+|\d+( \d+){2,}|\d+(\.[0-2]\d\d){3})$)|\d-\d`)
+var identifierPattern = lazy.Regexp(`^(0\d|\pL+-\d|(\+[\d ]{8,}|\d{16,}|\d+[eE]\d+|\d+( \d+){2,}|\d+(\.[0-2]\d\d){3})$)|\d-\d`)
 
 // columnType narrows down the notation of a column as it observes the cells.
 type columnType struct {
@@ -82,7 +82,7 @@ func (n notation) parseCell(text string, stored xlsx.Value) string {
 // isEvident reports whether text, which has this notation, is a reason to infer its type.
 func (n notation) isEvident(text string, stored xlsx.Value) bool {
 	if n.of == Number {
-		return !identifierPattern.MatchString(text)
+		return !identifierPattern().MatchString(text)
 	}
 	return stored.Kind == xlsx.Date || (stored.Text == "" && strings.Trim(text, "0123456789") != "")
 }
@@ -102,7 +102,7 @@ func (c *columnType) observe(text, currencyName string, stored xlsx.Value, line 
 	if isMissing(text) && stored.Text == "" {
 		return
 	}
-	c.hasOtherCells = c.hasOtherCells || !shortYearLast.MatchString(text)
+	c.hasOtherCells = c.hasOtherCells || !shortYearLast().MatchString(text)
 	if len(c.candidates) == 0 {
 		return
 	}
@@ -219,7 +219,7 @@ func (t *table) observeTypes(r row) error {
 	return nil
 }
 
-var monthName = regexp.MustCompile(`^\d+-\pL+-`)
+var monthName = lazy.Regexp(`^\d+-\pL+-`)
 
 // checkAmbiguity fails if column i has two readings. The exception is a column that is named a date and has
 // cells such as 01.02.2026 or 01-Feb-26, which start with the day by convention. It reports that assumption.
@@ -233,7 +233,7 @@ func (t *table) checkAmbiguity(i int) error {
 	flag := map[Type]string{Number: "--decimal-mark", Date: "--date-order"}[x.a.of]
 	err := fmt.Errorf("line %d: %s in the column %q is ambiguous; %s '%s' reads it as %s, and %[4]s '%[7]s' as %s",
 		x.line, quoteExcerpt(x.text), t.fields[i], flag, x.a.variant, x.a.parse(x.text), x.b.variant, x.b.parse(x.text))
-	startsWithDay := strings.Count(x.text, ".") > 1 || monthName.MatchString(x.text)
+	startsWithDay := strings.Count(x.text, ".") > 1 || monthName().MatchString(x.text)
 	if c.named != Date || !startsWithDay {
 		return err
 	}

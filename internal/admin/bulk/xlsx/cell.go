@@ -140,7 +140,7 @@ func (s *Sheet) renderSection(f *format, section *section, v, shown float64) (te
 		text, err = section.renderDate(shown, s.w.calendar)
 	default:
 		text, isExact = section.renderNumber(shown)
-		isExact = isExact && (section.shift >= 0 || v == 0 || scalePattern.MatchString(text))
+		isExact = isExact && (section.shift >= 0 || v == 0 || scalePattern().MatchString(text))
 	}
 	if section.isDate {
 		isExact = section.showsAllOf(shown, s.w.calendar)

@@ -2,10 +2,11 @@ package xlsx
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/scribe-ledger/scribe/internal/base/lazy"
 )
 
 // format is a parsed number format code (ECMA-376, part 1, 18.8.31).
@@ -57,15 +58,15 @@ const (
 )
 
 var (
-	tokenPattern     = regexp.MustCompile(`(?is)"[^"]*"|[\\_*].|\[[^\]]*\]|general|am/pm|a/p|e[-+]|y+|m+|d+|h+|s+|e+|g+|b+|a{3,}|.`)
-	conditionPattern = regexp.MustCompile(`^(<=|>=|<>|<|>|=) *([-+.\deE]+)$`)
+	tokenPattern     = lazy.Regexp(`(?is)"[^"]*"|[\\_*].|\[[^\]]*\]|general|am/pm|a/p|e[-+]|y+|m+|d+|h+|s+|e+|g+|b+|a{3,}|.`)
+	conditionPattern = lazy.Regexp(`^(<=|>=|<>|<|>|=) *([-+.\deE]+)$`)
 	// longDatePattern matches the system's long date, whose code is only an example.
-	longDatePattern = regexp.MustCompile(`(?i)^\[\$-(f800|x-sysdate)\]`)
+	longDatePattern = lazy.Regexp(`(?i)^\[\$-(f800|x-sysdate)\]`)
 	// dottedDatePattern matches a date in a language that displays the "/" of a format code as a
 	// dot: Czech, German, Finnish, Norwegian, Russian, Slovak, Turkish or Ukrainian.
-	dottedDatePattern = regexp.MustCompile(`(?i)^\[\$-[[:xdigit:]]{1,2}(05|07|0b|14|19|1b|1f|22)\][dmy]`)
+	dottedDatePattern = lazy.Regexp(`(?i)^\[\$-[[:xdigit:]]{1,2}(05|07|0b|14|19|1b|1f|22)\][dmy]`)
 	// englishPattern matches the IDs of English locales and of the system's locale.
-	englishPattern = regexp.MustCompile(`^(|0*[[:xdigit:]]{0,2}09|1010409|f400|x-systime|en(-.*)?)$`)
+	englishPattern = lazy.Regexp(`^(|0*[[:xdigit:]]{0,2}09|1010409|f400|x-systime|en(-.*)?)$`)
 )
 
 var tokenKinds = map[byte]tokenKind{
@@ -99,11 +100,11 @@ func parseFormat(code string) *format {
 
 // splitCode splits a code into tokens, and resolves those that depend on a locale.
 func splitCode(code string) []string {
-	if longDatePattern.MatchString(code) {
+	if longDatePattern().MatchString(code) {
 		code = "dddd, mmmm d, yyyy"
 	}
-	texts := tokenPattern.FindAllString(cmp.Or(code, "General"), -1)
-	if dottedDatePattern.MatchString(code) {
+	texts := tokenPattern().FindAllString(cmp.Or(code, "General"), -1)
+	if dottedDatePattern().MatchString(code) {
 		for i, text := range texts {
 			if text == "/" {
 				texts[i] = `\.`
@@ -146,14 +147,14 @@ func (s *section) addToken(text string) {
 // whether the text selects a language other than English.
 func (s *section) addBracket(text string) (isForeign bool) {
 	lower := strings.ToLower(text)
-	switch condition := conditionPattern.FindStringSubmatch(text); {
+	switch condition := conditionPattern().FindStringSubmatch(text); {
 	case condition != nil:
 		s.operator = condition[1]
 		s.operand, _ = strconv.ParseFloat(condition[2], 64) // like a spreadsheet, use 0 if it is invalid
 	case strings.HasPrefix(text, "$"):
 		symbol, locale, _ := strings.Cut(text[1:], "-")
 		s.tokens = append(s.tokens, token{literal, symbol})
-		return !englishPattern.MatchString(strings.ToLower(locale))
+		return !englishPattern().MatchString(strings.ToLower(locale))
 	case strings.HasPrefix(lower, "dbnum"):
 		s.needsLibrary = true
 	case lower != "" && strings.Contains("hms", lower[:1]) && strings.Trim(lower, lower[:1]) == "":

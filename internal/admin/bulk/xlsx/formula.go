@@ -7,8 +7,9 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"regexp"
 	"slices"
+
+	"github.com/scribe-ledger/scribe/internal/base/lazy"
 )
 
 const (
@@ -19,7 +20,7 @@ const (
 	maxRoundingError = 1e-4 // of a difference between large amounts
 )
 
-var constantPattern = regexp.MustCompile(`"[^"]*"|[\d.]+`)
+var constantPattern = lazy.Regexp(`"[^"]*"|[\d.]+`)
 
 // formulaShape identifies the formulas of a column that differ only in rows and constants.
 type formulaShape struct {
@@ -43,7 +44,7 @@ func (s *Sheet) trackFormula(c cell) error {
 	if !s.w.staleValues || s.w.o.ZeroResults {
 		return nil
 	}
-	shape := formulaShape{s.column, sha256.Sum256([]byte(cmp.Or(c.sharedID, constantPattern.ReplaceAllString(c.formula, ""))))}
+	shape := formulaShape{s.column, sha256.Sum256([]byte(cmp.Or(c.sharedID, constantPattern().ReplaceAllString(c.formula, ""))))}
 	results, isTracked := s.formulas[shape]
 	if !isTracked {
 		results.order, isTracked = len(s.formulas), len(s.formulas) < maxShapes

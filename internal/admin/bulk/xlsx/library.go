@@ -3,17 +3,18 @@ package xlsx
 import (
 	"fmt"
 	"math"
-	"regexp"
 	"strconv"
 	"strings"
 
 	"github.com/xuri/excelize/v2"
+
+	"github.com/scribe-ledger/scribe/internal/base/lazy"
 )
 
 // sheetName is the name of the only sheet in a new workbook.
 const sheetName = "Sheet1"
 
-var zeroAndFraction = regexp.MustCompile(`^-?0 .*/`)
+var zeroAndFraction = lazy.Regexp(`^-?0 .*/`)
 
 // libraryRenderer renders numbers with Excelize, which can format a number only as a cell of a
 // workbook.
@@ -39,7 +40,7 @@ func (l *libraryRenderer) render(f *format, s *section, v float64, c calendar) (
 	if err != nil || isPlain || (s.showsDay() && v < 61) {
 		return "", fmt.Errorf("cannot be displayed in its number format %q; give it another format, or save the sheet as CSV", f.code)
 	}
-	if !s.isDate && v != 0 && math.Abs(v) < 1 && strings.HasPrefix(f.code, "#") && zeroAndFraction.MatchString(text) {
+	if !s.isDate && v != 0 && math.Abs(v) < 1 && strings.HasPrefix(f.code, "#") && zeroAndFraction().MatchString(text) {
 		text = strings.Replace(text, "0 ", " ", 1) // Excelize shows a whole part of 0
 	}
 	return text, nil

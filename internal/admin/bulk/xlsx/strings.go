@@ -4,12 +4,12 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
-	"regexp"
 	"strconv"
 	"strings"
 	"unicode/utf16"
 
 	"github.com/scribe-ledger/scribe/internal/admin/bulk/spool"
+	"github.com/scribe-ledger/scribe/internal/base/lazy"
 )
 
 // stringTable holds a workbook's shared strings, to which cells refer by index.
@@ -75,13 +75,13 @@ func (p *part) readString() string {
 }
 
 // escapes matches a sequence of UTF-16 code units in the form _x000D_.
-var escapes = regexp.MustCompile(`(_x[[:xdigit:]]{4}_)+`)
+var escapes = lazy.Regexp(`(_x[[:xdigit:]]{4}_)+`)
 
 func unescape(text string) string {
 	if !strings.Contains(text, "_x") {
 		return text
 	}
-	return escapes.ReplaceAllStringFunc(text, func(match string) string {
+	return escapes().ReplaceAllStringFunc(text, func(match string) string {
 		var units []uint16
 		for rest := match; rest != ""; rest = rest[len("_x000D_"):] {
 			unit, _ := strconv.ParseUint(rest[2:6], 16, 16) // the pattern has matched

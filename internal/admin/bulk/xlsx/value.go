@@ -3,11 +3,12 @@ package xlsx
 import (
 	"fmt"
 	"math"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/scribe-ledger/scribe/internal/base/lazy"
 )
 
 // Kind is the type of a Value.
@@ -39,11 +40,11 @@ const (
 )
 
 var (
-	denominatorPattern = regexp.MustCompile(`/ *(\d+)`)
-	unitPattern        = regexp.MustCompile(`[\pL\p{Sc}°](.*[\pL\p{Sc}\pN])?`)
-	currencyPattern    = regexp.MustCompile(`\p{Sc}|\b[A-Z]{3}\b`)
+	denominatorPattern = lazy.Regexp(`/ *(\d+)`)
+	unitPattern        = lazy.Regexp(`[\pL\p{Sc}°](.*[\pL\p{Sc}\pN])?`)
+	currencyPattern    = lazy.Regexp(`\p{Sc}|\b[A-Z]{3}\b`)
 	// scalePattern matches a displayed number that names its scale, such as 98K.
-	scalePattern = regexp.MustCompile(`\d ?[kKMB]\b`)
+	scalePattern = lazy.Regexp(`\d ?[kKMB]\b`)
 )
 
 // resolveUnit finds the currency or unit that accompanies a section's digits.
@@ -58,9 +59,9 @@ func (s *section) resolveUnit() {
 	}
 	switch text := strings.Join(strings.Fields(literals.String()), " "); {
 	case s.shift != 0: // other words may apply only to the scaled number
-		s.unit = currencyPattern.FindString(text)
+		s.unit = currencyPattern().FindString(text)
 	case s.has(digit) || s.has(general):
-		s.unit = unitPattern.FindString(text)
+		s.unit = unitPattern().FindString(text)
 	}
 }
 
@@ -83,7 +84,7 @@ func numberValue(v float64, raw string) Value {
 
 // isExactFraction reports whether text, which displays v as a fraction, is not rounded.
 func isExactFraction(v float64, text string) bool {
-	if match := denominatorPattern.FindStringSubmatch(text); match != nil {
+	if match := denominatorPattern().FindStringSubmatch(text); match != nil {
 		denominator, _ := strconv.ParseFloat(match[1], 64) // it has only digits
 		v *= denominator
 	}

@@ -141,7 +141,7 @@ func checkCell(text string) error {
 // protectEscapes splits text that looks like an escape, such as _x000D_, into runs that do not.
 // Programs disagree on how to escape an escape, but all of them join runs.
 func protectEscapes(text string) any {
-	if !strings.Contains(text, "_x") || !escapes.MatchString(text) {
+	if !strings.Contains(text, "_x") || !escapes().MatchString(text) {
 		return text
 	}
 	var runs []excelize.RichTextRun
