@@ -20,6 +20,7 @@
 // One caller makes verified calls one after another, against one node without TLS. Values have 256 bytes. Go,
 // Python and TypeScript each run in a driver process, whose CPU time is read from outside. The node's
 // metrics count the requests. Each cell has a new process and a round that does not count.
+// Transfers and holds are in a book. A posted statement has 80 transfers and 20 captures.
 //
 // # Proofs
 //

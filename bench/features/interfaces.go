@@ -31,8 +31,9 @@ const (
 
 // A job is the calls of one window. A driver receives it as a line of JSON.
 type job struct {
-	Call string `json:"call"` // get, put, transfer, range or query
-	// Keys has one element per call: a key, the start of a range, a customer, or the prefix of some records.
+	Call string `json:"call"` // get, put, transfer, hold, range, query or statement
+	// Keys has one element per call: a key, the start of a range, a customer, an account, or
+	// the key or the prefix of some records.
 	Keys []string `json:"keys"`
 	Size int      `json:"size"` // the bytes of a put, the transfers of a call, or the results of a list
 }
@@ -52,6 +53,8 @@ func anyDocument(keys int) string { return documentKey(rand.IntN(keys - pageKeys
 func anyCustomer(keys int) string { return strconv.Itoa(rand.IntN(keys / pageKeys)) }
 func anyLargeKey(int) string      { return largeKey(rand.IntN(largeKeys)) }
 func newShopKey(int) string       { return fmt.Sprintf("%snew/%016x", shopPrefix, rand.Uint64()) }
+func newRecordKey(int) string     { return fmt.Sprintf("%s%016x", shopRecords, rand.Uint64()) }
+func anyWallet(int) string        { return walletKey(rand.IntN(wallets)) }
 
 // The reads come first, so that they meet an idle ledger.
 var workloads = []workload{
@@ -60,10 +63,12 @@ var workloads = []workload{
 	{name: "Get of 256 KiB", call: "get", count: 30, newKey: anyLargeKey},
 	{name: "Range of 100", call: "range", size: pageKeys, count: 50, newKey: anyDocument},
 	{name: "Query of 100", call: "query", size: pageKeys, count: 30, newKey: anyCustomer},
+	{name: "Posted statement of 100", call: "statement", size: pageKeys, count: 20, newKey: anyWallet},
 	{name: "Put", call: "put", size: valueBytes, count: 200, newKey: newShopKey},
 	{name: "Put with a state file", call: "put", size: valueBytes, count: 200, newKey: newShopKey, hasState: true},
-	{name: "Transfer", call: "transfer", size: 1, count: 200, newKey: newShopKey},
-	{name: "16 transfers", call: "transfer", size: transfersPerCall, count: 40, newKey: newShopKey},
+	{name: "Transfer", call: "transfer", size: 1, count: 200, newKey: newRecordKey},
+	{name: "16 transfers", call: "transfer", size: transfersPerCall, count: 40, newKey: newRecordKey},
+	{name: "Hold and capture", call: "hold", count: 100, newKey: newRecordKey},
 	{name: "Put of 256 KiB", call: "put", size: largeValueBytes, count: 20, newKey: newShopKey},
 }
 

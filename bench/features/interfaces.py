@@ -11,7 +11,9 @@ from typing import TypedDict
 
 from scribe_ledger import Add, AsyncClient, Client, Transfer
 
-ADDS = [Add("shop/accounts/payer", -1), Add("shop/accounts/payee", 1)]
+DEBIT, CREDIT = Add("shop/accounts/payer", -1), Add("shop/accounts/payee", 1)
+ADDS = [DEBIT, CREDIT]
+HOLD_SECONDS = 3600
 INDEX, RANGE_END = "by-customer", "shop/p"
 
 
@@ -46,6 +48,12 @@ def call(ledger: Client, job: Job, key: str, value: bytes) -> bool:
             return len(list(ledger.range(start=key, end=RANGE_END, limit=size))) == size
         case "query":
             return len(list(ledger.query(INDEX, eq=key))) == size
+        case "statement":
+            return len(list(ledger.posted_statement(key, limit=size))) == size
+        case "hold":
+            reserved = ledger.reserve(key, DEBIT, HOLD_SECONDS)
+            captured = ledger.capture(key, [CREDIT])
+            return reserved.outcome == captured.outcome == "applied"
         case _ if size == 1:
             return ledger.transfer(key, ADDS).outcome == "applied"
         case _:
@@ -65,6 +73,12 @@ async def call_async(ledger: AsyncClient, job: Job, key: str, value: bytes) -> b
             return len([entry async for entry in entries]) == size
         case "query":
             return len([entry async for entry in ledger.query(INDEX, eq=key)]) == size
+        case "statement":
+            return len([line async for line in ledger.posted_statement(key, limit=size)]) == size
+        case "hold":
+            reserved = await ledger.reserve(key, DEBIT, HOLD_SECONDS)
+            captured = await ledger.capture(key, [CREDIT])
+            return reserved.outcome == captured.outcome == "applied"
         case _ if size == 1:
             return (await ledger.transfer(key, ADDS)).outcome == "applied"
         case _:

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"iter"
-	"math/big"
 	"os"
 
 	"github.com/scribe-ledger/scribe/client"
@@ -47,12 +46,16 @@ func callGo(ctx context.Context, c *client.Client, j job, key string, value []by
 		return wantResults(c.Range(ctx, client.RangeOptions{Start: key, End: shopPrefix + "p", Limit: uint64(j.Size)}), j.Size)
 	case "query":
 		return wantResults(c.Query(ctx, shopIndex, client.QueryOptions{Eq: []string{key}}), j.Size)
+	case "statement":
+		return wantResults(c.PostedStatement(ctx, key, client.StatementOptions{Limit: uint64(j.Size)}), j.Size)
+	case "hold":
+		return holdInGo(ctx, c, shopPayer, key)
 	default:
-		return transferInGo(ctx, c, key, j.Size)
+		return transferInGo(ctx, c, shopPayer, key, j.Size)
 	}
 }
 
-func wantResults(results iter.Seq2[*client.Entry, error], want int) error {
+func wantResults[T any](results iter.Seq2[T, error], want int) error {
 	got, err := count(results)
 	if err == nil && got != want {
 		return fmt.Errorf("the list has %d results, want %d", got, want)
@@ -60,18 +63,37 @@ func wantResults(results iter.Seq2[*client.Entry, error], want int) error {
 	return err
 }
 
-func transferInGo(ctx context.Context, c *client.Client, prefix string, n int) error {
+func transferInGo(ctx context.Context, c *client.Client, payer, prefix string, n int) error {
 	transfers := make([]client.Transfer, n)
 	for i := range transfers {
-		transfers[i] = client.Transfer{Key: fmt.Sprint(prefix, "-", i),
-			Adds: []client.TransferAdd{{Key: shopPayer, Amount: big.NewInt(-1)}, {Key: shopPayee, Amount: big.NewInt(1)}}}
+		transfers[i] = client.Transfer{Key: fmt.Sprint(prefix, "-", i), Adds: []client.TransferAdd{debitOf(payer), creditOfPayee()}}
 	}
 
 	results, err := c.SubmitTransfers(ctx, transfers)
+	if err != nil {
+		return err
+	}
+	return wantApplied(results...)
+}
+
+// holdInGo reserves an amount under key, and then captures all of it.
+func holdInGo(ctx context.Context, c *client.Client, payer, key string) error {
+	reserved, err := c.Reserve(ctx, client.Reservation{Key: key, Debit: debitOf(payer), Timeout: holdTimeout})
+	if err != nil {
+		return err
+	}
+	captured, err := c.Capture(ctx, client.Transfer{Key: key, Adds: []client.TransferAdd{creditOfPayee()}})
+	if err != nil {
+		return err
+	}
+	return wantApplied(reserved, captured)
+}
+
+func wantApplied(results ...client.TransferResult) error {
 	for _, r := range results {
 		if r.Outcome != client.TransferApplied {
 			return fmt.Errorf("a transfer is not applied: %+v", r)
 		}
 	}
-	return err
+	return nil
 }

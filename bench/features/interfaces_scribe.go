@@ -32,7 +32,7 @@ func encodeTransfers(prefix string, n int) []string {
 	return objects
 }
 
-// A commandLine runs scribe once for each call.
+// A commandLine runs scribe once for each call, and twice for a hold with its capture.
 type commandLine struct {
 	program string
 	session
@@ -44,26 +44,40 @@ func openCommandLine(_ context.Context, checkout string, n session) (caller, err
 
 func (c commandLine) run(ctx context.Context, j job) (total time.Duration, _ error) {
 	for _, key := range j.Keys {
-		args, input := []string{"get", key}, ""
-		switch j.Call {
-		case "put":
-			args, input = []string{"put", key, "-"}, string(newText(j.Size))
-		case "transfer":
-			args, input = []string{"pay", "-"}, strings.Join(encodeTransfers(key, j.Size), "\n")
-		case "range":
-			args = []string{"range", "--start", key, "--end", shopPrefix + "p", "--limit", strconv.Itoa(j.Size)}
-		case "query":
-			args = []string{"index", "query", shopIndex, "--eq", key}
+		commands, input := commandsOf(j, key)
+		for _, args := range commands {
+			cmd := exec.CommandContext(ctx, c.program, append(args, c.trustFlags()...)...)
+			cmd.Env, cmd.Stdin = append(cmd.Environ(), "XDG_CONFIG_HOME="+c.dir), strings.NewReader(input)
+			if out, err := cmd.CombinedOutput(); err != nil {
+				return 0, fmt.Errorf("%s: %w: %s", cmd, err, out)
+			}
+			total += processTime(cmd)
 		}
-
-		cmd := exec.CommandContext(ctx, c.program, append(args, c.trustFlags()...)...)
-		cmd.Env, cmd.Stdin = append(cmd.Environ(), "XDG_CONFIG_HOME="+c.dir), strings.NewReader(input)
-		if out, err := cmd.CombinedOutput(); err != nil {
-			return 0, fmt.Errorf("%s: %w: %s", cmd, err, out)
-		}
-		total += processTime(cmd)
 	}
 	return total, nil
+}
+
+// commandsOf returns the arguments of each command of one call, and their standard input.
+func commandsOf(j job, key string) (commands [][]string, input string) {
+	switch j.Call {
+	case "put":
+		return [][]string{{"put", key, "-"}}, string(newText(j.Size))
+	case "transfer":
+		return [][]string{{"pay", "-"}}, strings.Join(encodeTransfers(key, j.Size), "\n")
+	case "hold":
+		return [][]string{
+			{"holds", "reserve", key, shopPayer, "1", "--for", holdTimeout.String()},
+			{"holds", "capture", key, shopPayee, "1"},
+		}, ""
+	case "range":
+		return [][]string{{"range", "--start", key, "--end", shopPrefix + "p", "--limit", strconv.Itoa(j.Size)}}, ""
+	case "query":
+		return [][]string{{"index", "query", shopIndex, "--eq", key}}, ""
+	case "statement":
+		return [][]string{{"statement", key}}, "" // It has no limit, but a wallet has only one page.
+	default:
+		return [][]string{{"get", key}}, ""
+	}
 }
 
 func (commandLine) close() error { return nil }
@@ -89,7 +103,7 @@ func openGateway(ctx context.Context, checkout string, n session) (caller, error
 func (g *gatewayCaller) run(ctx context.Context, j job) (time.Duration, error) {
 	return cpuTimeOf(g.Pid, func() error {
 		for _, key := range j.Keys {
-			if err := g.post(ctx, j, key); err != nil {
+			if err := g.call(ctx, j, key); err != nil {
 				return err
 			}
 		}
@@ -97,7 +111,7 @@ func (g *gatewayCaller) run(ctx context.Context, j job) (time.Duration, error) {
 	})
 }
 
-func (g *gatewayCaller) post(ctx context.Context, j job, key string) error {
+func (g *gatewayCaller) call(ctx context.Context, j job, key string) error {
 	route, body := j.Call, fmt.Appendf(nil, `{"keys":[%q]}`, key)
 	switch j.Call {
 	case "put":
@@ -108,8 +122,20 @@ func (g *gatewayCaller) post(ctx context.Context, j job, key string) error {
 		body = fmt.Appendf(nil, `{"start":%q,"end":"%sp","limit":%d}`, key, shopPrefix, j.Size)
 	case "query":
 		body = fmt.Appendf(nil, `{"index":%q,"eq":[%q],"limit":%d}`, shopIndex, key, j.Size)
+	case "statement":
+		route, body = "posted_statement", fmt.Appendf(nil, `{"key":%q,"limit":%d}`, key, j.Size)
+	case "hold":
+		reservation := fmt.Appendf(nil, `{"key":%q,"debit":{"key":%q,"amount":"-1"},"timeout_seconds":%d}`,
+			key, shopPayer, holdTimeout/time.Second)
+		if err := g.post(ctx, "reserve", reservation); err != nil {
+			return err
+		}
+		route, body = "capture", fmt.Appendf(nil, `{"key":%q,"adds":[{"key":%q,"amount":"1"}]}`, key, shopPayee)
 	}
+	return g.post(ctx, route, body)
+}
 
+func (g *gatewayCaller) post(ctx context.Context, route string, body []byte) error {
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, g.URL()+"/verified/"+route, bytes.NewReader(body))
 	if err != nil {
 		return err

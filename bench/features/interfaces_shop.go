@@ -19,14 +19,12 @@ const (
 	shopPrefix = "shop/"
 	shopIndex  = "by-customer"
 	largeKeys  = 16
-	// The payer has no minimum, so every transfer is applied.
-	shopPayer, shopPayee = shopPrefix + "accounts/payer", shopPrefix + "accounts/payee"
 )
 
 func documentKey(i int) string { return fmt.Sprintf("%sorders/%09d", shopPrefix, i) }
 func largeKey(i int) string    { return fmt.Sprintf("%slarge/%d", shopPrefix, i) }
 
-// A shop is a protected ledger of indexed documents, 100 for each customer.
+// A shop is a protected ledger of indexed documents, 100 for each customer, and one book.
 type shop struct {
 	*indexedLedger
 	keys     int
@@ -57,6 +55,12 @@ func openShop(ctx context.Context, l *lab, keys int) (*shop, error) {
 	if err := s.fill(); err != nil {
 		return nil, err
 	}
+	if err := s.fillBook(ctx); err != nil {
+		return nil, err
+	}
+	if err := s.Settle(); err != nil {
+		return nil, err
+	}
 	return s, s.protect(ctx, l)
 }
 
@@ -70,11 +74,7 @@ func (s *shop) fill() error {
 		}
 	}
 
-	err := s.PutBatch(0, largeKeys, func(i int) (key, value []byte) { return []byte(largeKey(i)), newText(largeValueBytes) })
-	if err != nil {
-		return err
-	}
-	return s.Settle()
+	return s.PutBatch(0, largeKeys, func(i int) (key, value []byte) { return []byte(largeKey(i)), newText(largeValueBytes) })
 }
 
 func newText(size int) []byte { return []byte(strings.Repeat("v", size)) }
