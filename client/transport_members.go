@@ -65,8 +65,10 @@ func (d *dispatcher) chooseMember(ctx context.Context, r *call, home uint32) int
 // probeRole starts a request whose response reports an endpoint's role.
 func (d *dispatcher) probeRole(ctx context.Context, at int, now time.Time) {
 	endpoint := d.endpoints[at]
-	d.probes.joinOrStart(ctx, endpoint+"/livez", now, func(ctx context.Context) (route.Vitals, error) {
-		return route.Vitals{}, d.requestLiveness(ctx, endpoint)
+	d.probes.joinOrStart(ctx, "role of "+endpoint, now, func(ctx context.Context) (route.Vitals, error) {
+		r := &call{method: http.MethodGet, target: "/livez", limit: maxSmallResponse, probe: true}
+		_, err := d.attempt(ctx, endpoint, nil, r)
+		return route.Vitals{}, err
 	})
 }
 

@@ -46,7 +46,8 @@ func inFakeCluster(t *testing.T, test func(f *fakeCluster)) {
 			"b": {roles: []string{"follower"}, latency: 2 * time.Millisecond},
 			"c": {roles: []string{"leader"}, latency: time.Millisecond},
 		}}
-		f.client = newTestClient(t, []string{"http://a", "http://b", "http://c"}, Options{HTTPClient: &http.Client{Transport: f}})
+		o := Options{HTTPClient: &http.Client{Transport: f}, Key: "scribe_secret"}
+		f.client = newTestClient(t, []string{"https://a", "https://b", "https://c"}, o)
 		test(f)
 	})
 }
@@ -57,6 +58,9 @@ func (f *fakeCluster) RoundTrip(r *http.Request) (*http.Response, error) {
 	m := *f.members[r.URL.Host]
 	if r.URL.Path == "/livez" {
 		f.probes++
+		if r.Header.Get("Authorization") != "" {
+			f.t.Error("a probe has the access key")
+		}
 		m.status = 0
 	} else {
 		f.requests[r.URL.Host]++

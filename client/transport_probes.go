@@ -24,7 +24,7 @@ const (
 // continues when its callers stop waiting.
 type probeSet struct {
 	mu      sync.Mutex
-	running map[string][]*probeRun // by URL, oldest first
+	running map[string][]*probeRun // by URL or another name, oldest first
 }
 
 type probeRun struct {
