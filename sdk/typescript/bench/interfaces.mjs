@@ -5,10 +5,9 @@
 import { createInterface } from "node:readline";
 import { Client } from "scribe-ledger";
 
-const ADDS = [
-  { key: "shop/accounts/payer", amount: -1 },
-  { key: "shop/accounts/payee", amount: 1 },
-];
+const DEBIT = { key: "shop/accounts/payer", amount: -1 };
+const CREDIT = { key: "shop/accounts/payee", amount: 1 };
+const ADDS = [DEBIT, CREDIT];
 
 const { BENCH_URL, BENCH_VERIFIERS, BENCH_ACCESS_KEY, BENCH_STATE_FILE } = process.env;
 const ledger = new Client(BENCH_URL, {
@@ -34,6 +33,15 @@ const calls = {
   async query(eq, size) {
     const entries = await Array.fromAsync(ledger.query("by-customer", { eq }));
     return entries.length === size;
+  },
+  async statement(account, limit) {
+    const lines = await Array.fromAsync(ledger.postedStatement(account, { limit }));
+    return lines.length === limit;
+  },
+  async hold(key) {
+    const reserved = await ledger.reserve(key, DEBIT, { timeoutMs: 3_600_000 });
+    const captured = await ledger.capture(key, [CREDIT]);
+    return reserved.outcome === "applied" && captured.outcome === "applied";
   },
   async transfer(key, size) {
     if (size === 1) return (await ledger.transfer(key, ADDS)).outcome === "applied";
