@@ -1,6 +1,9 @@
 package route
 
-import "time"
+import (
+	"math"
+	"time"
+)
 
 // A Role is what an endpoint has last reported about the member behind it.
 type Role uint8
@@ -70,15 +73,19 @@ func (m *Members) RecordRole(at int, role Role, cluster string) {
 // RecordRead records how long a read at an endpoint has taken.
 func (m *Members) RecordRead(at int, took time.Duration, now time.Time) {
 	e := &m.endpoints[at]
-	weight := time.Duration(averagedReads)
+	took = max(took, time.Microsecond)
+	weight := 1.0 / averagedReads
 	switch {
 	case e.latency == 0:
-		weight = 1
+		e.latency = took
 	case took < e.latency/4:
 		// The average is from a slow first read or a time that has passed, and trials are rare.
-		weight = 2
+		weight = 0.5
 	}
-	e.latency += (took - e.latency) / weight
+
+	// The average is geometric. A pause of the leader delays the reads at all members alike, and would
+	// otherwise hide their difference.
+	e.latency = time.Duration(float64(e.latency) * math.Pow(float64(took)/float64(e.latency), weight))
 	e.measuredAt = now
 }
 
