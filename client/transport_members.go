@@ -78,6 +78,9 @@ func (d *dispatcher) observeRole(endpoint string, h http.Header) {
 	switch h.Get("X-Scribe-Role") {
 	case "leader":
 		role = route.Leader
+		if h.Get("X-Scribe-Busy") != "" {
+			role = route.BusyLeader
+		}
 	case "follower":
 		role = route.Follower
 	}

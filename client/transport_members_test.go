@@ -23,6 +23,7 @@ type fakeMember struct {
 	latency time.Duration
 	status  int // default 200
 	isDown  bool
+	isBusy  bool
 
 	responses int
 }
@@ -78,6 +79,9 @@ func (f *fakeCluster) RoundTrip(r *http.Request) (*http.Response, error) {
 	if len(m.roles) > 0 {
 		header.Set("X-Scribe-Role", m.roles[m.responses%len(m.roles)])
 		header.Set("X-Scribe-Cluster", cmp.Or(m.cluster, "ours"))
+	}
+	if m.isBusy {
+		header.Set("X-Scribe-Busy", "1")
 	}
 	if m.status != 0 {
 		header.Set("Content-Type", "application/problem+json")
@@ -228,6 +232,18 @@ func TestReadsFollowTheFastestMember(t *testing.T) {
 		f.change("c", func(m *fakeMember) { m.latency = time.Millisecond })
 		f.send(aRead, 2000)
 		f.wantMost("c")
+	})
+}
+
+func TestSlightlyFasterFollowerRelievesOnlyABusyLeader(t *testing.T) {
+	inFakeCluster(t, func(f *fakeCluster) {
+		f.change("a", func(m *fakeMember) { m.latency = 4 * time.Millisecond })
+		f.change("c", func(m *fakeMember) { m.latency = 3 * time.Millisecond })
+		f.wantMost("c")
+
+		f.change("c", func(m *fakeMember) { m.isBusy = true })
+		f.wantMost("b")
+		f.wantAll(aWrite, "c")
 	})
 }
 

@@ -24,7 +24,7 @@ func newCORSPolicy(list []string) *corsPolicy {
 	o := &corsPolicy{sites: make(map[string][]string), vary: []string{"Origin"}, any: []string{"*"},
 		allowCredentials: []string{"true"},
 		exposed: []string{"ETag, Location, Retry-After, Accept-Ranges, Content-Range, Repr-Digest, WWW-Authenticate, X-Request-Id, " +
-			"X-Scribe-Applied, X-Scribe-Beyond-End, X-Scribe-Cluster, X-Scribe-Filtered, X-Scribe-From, X-Scribe-Index, X-Scribe-Uncovered, " +
+			"X-Scribe-Applied, X-Scribe-Beyond-End, X-Scribe-Busy, X-Scribe-Cluster, X-Scribe-Filtered, X-Scribe-From, X-Scribe-Index, X-Scribe-Uncovered, " +
 			"X-Scribe-Generation, X-Scribe-Hint, X-Scribe-Ignored, X-Scribe-List, X-Scribe-Position, X-Scribe-Proof, X-Scribe-Region, " +
 			"X-Scribe-Plaintext-Versions, X-Scribe-Replayed, X-Scribe-Role, X-Scribe-Salt, X-Scribe-Searched-From, " +
 			"X-Scribe-Seq, X-Scribe-Signed-Time, X-Scribe-Staleness, X-Scribe-Subject, X-Scribe-Subject-Id, X-Scribe-Time, " +

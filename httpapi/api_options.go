@@ -40,6 +40,8 @@ type Options struct {
 	Version string
 	// Region is the node's region, if any. It is reported in /health and X-Scribe-Region.
 	Region string
+	// IsBusy reports whether the node is short of CPU time, for X-Scribe-Busy. By default, it never is.
+	IsBusy func() bool
 	// Access reports how the node's ports are protected, for /health. By default, nothing is
 	// reported.
 	Access func() Access

@@ -13,7 +13,8 @@ info:
     versions may add fields to responses. Once a ledger has an access key, requests must be authenticated.
 
     A member that knows the leader, in a ledger without regions, adds `X-Scribe-Role` (`leader` or `follower`) and `X-Scribe-Cluster`
-    (the cluster ID) to every response. A write that goes to the leader saves a round trip between members.
+    (the cluster ID) to every response. A write that goes to the leader saves a round trip between members. A leader that is short of
+    CPU time adds `X-Scribe-Busy: 1`, which asks clients to spread their reads.
 servers:
   - url: /
 security: [{}, {bearer: []}, {basic: []}]

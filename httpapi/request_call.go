@@ -227,6 +227,9 @@ func (c *call) resetHeaders() {
 	if role, clusterID := c.backend.Status.Role(); role != "" {
 		c.resp.head.add("X-Scribe-Role", role)
 		c.resp.head.add("X-Scribe-Cluster", clusterID)
+		if isBusy := c.req.opt.IsBusy; role == "leader" && isBusy != nil && isBusy() {
+			c.resp.head.add("X-Scribe-Busy", "1")
+		}
 	}
 	if generation := c.backend.Status.Generation(); generation > 0 {
 		c.resp.head.addUint("X-Scribe-Generation", generation)

@@ -27,6 +27,7 @@ func (p *process) serveHTTP(l net.Listener) {
 	if api.Debug != nil {
 		p.registry.MustRegister(api.Debug.Metric(), p.logs.droppedMetric())
 	}
+	api.IsBusy = newBusyMeter().isBusy
 	p.api = httpapi.New(api)
 	p.server = p.api.Port(opt)
 	stopProbes := p.serveProbeSocket()

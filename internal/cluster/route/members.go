@@ -13,7 +13,11 @@ const (
 	Unknown Role = iota
 	Follower
 	Leader
+	// BusyLeader is a leader that is short of CPU time.
+	BusyLeader
 )
+
+func (r Role) isLeader() bool { return r == Leader || r == BusyLeader }
 
 const (
 	// responsesBeforeSearch spares a program that makes only a few calls the handshakes of a search.
@@ -28,11 +32,12 @@ const (
 	// trialSpacing is the time between two such reads of one member, as a multiple of its latency. A slow
 	// member therefore takes the same small share of a caller's time as a fast one.
 	trialSpacing = 50
-)
 
-// FollowerCost is the factor by which a follower must be faster than the leader to get its reads. A read
-// costs the cluster more there, and latencies that differ by less are mostly noise.
-var FollowerCost = 1.5
+	// followerCost is the factor by which a follower must be faster than a leader that is not busy. A read
+	// costs the cluster more at a follower. Latency alone does not show when that is worth it: if the
+	// members share processors with each other or with the callers, the one without load is always faster.
+	followerCost = 2
+)
 
 // Members chooses among the endpoints of a ledger without regions: the leader for a write, and the
 // fastest member for a read.
@@ -60,10 +65,11 @@ func NewMembers(n int) *Members { return &Members{endpoints: make([]member, n)} 
 // RecordRole records what a response has reported. An endpoint that has failed has the role Unknown.
 func (m *Members) RecordRole(at int, role Role, cluster string) {
 	e := &m.endpoints[at]
-	if role != e.role {
+	if role == Unknown || role.isLeader() != e.role.isLeader() {
 		// The latency was that of another role, or from before a failure.
-		*e = member{role: role, cluster: e.cluster}
+		*e = member{cluster: e.cluster}
 	}
+	e.role = role
 	if role != Unknown {
 		e.cluster = cluster
 		m.responses = min(m.responses+1, responsesBeforeSearch)
@@ -113,7 +119,7 @@ func (m *Members) ChooseLeader(home int) int {
 	for i := range m.endpoints {
 		// Several endpoints can reach the leader, and home is the one that the user prefers.
 		at := (home + i) % len(m.endpoints)
-		if m.isUsable(at, home) && m.endpoints[at].role == Leader {
+		if m.isUsable(at, home) && m.endpoints[at].role.isLeader() {
 			return at
 		}
 	}
@@ -150,9 +156,9 @@ func (m *Members) isUsable(at, home int) bool {
 	return e.role != Unknown && e.cluster == m.endpoints[home].cluster
 }
 
-func (e *member) cost() float64 {
-	if e.role == Follower {
-		return FollowerCost * float64(e.latency)
+func (e *member) cost() time.Duration {
+	if e.role == Leader {
+		return e.latency / followerCost
 	}
-	return float64(e.latency)
+	return e.latency
 }

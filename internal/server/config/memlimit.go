@@ -21,27 +21,15 @@ const unlimited = 1 << 62
 func FindMemoryLimit(readFile func(name string) ([]byte, error)) MemoryLimit {
 	f := limitFinder{readFile: readFile}
 	f.readLimit("/proc/meminfo", "MemTotal:", 1<<10)
-	for _, line := range f.readLines("/proc/self/cgroup") {
-		switch fields := strings.SplitN(line, ":", 3); { // id, controllers, group
-		case len(fields) < 3:
-		case fields[1] == "":
-			for _, dir := range f.cgroupDirs("cgroup2", fields[2]) {
-				f.readLimit(path.Join(dir, "memory.max"), "", 1)
-				// above it, the process is heavily throttled
-				f.readLimit(path.Join(dir, "memory.high"), "", 1)
-			}
-		case hasMemory(fields[1]):
-			for _, dir := range f.cgroupDirs("cgroup", fields[2]) {
-				f.readLimit(path.Join(dir, "memory.limit_in_bytes"), "", 1)
-				f.readLimit(path.Join(dir, "memory.stat"), "hierarchical_memory_limit", 1) // covers groups above the mount
-			}
-		}
+	for _, dir := range f.controllerDirs("memory") {
+		f.readLimit(path.Join(dir, "memory.max"), "", 1)
+		f.readLimit(path.Join(dir, "memory.high"), "", 1) // above it, the process is heavily throttled
+
+		// These are the files of version 1.
+		f.readLimit(path.Join(dir, "memory.limit_in_bytes"), "", 1)
+		f.readLimit(path.Join(dir, "memory.stat"), "hierarchical_memory_limit", 1) // covers groups above the mount
 	}
 	return f.lowest
-}
-
-func hasMemory(controllers string) bool {
-	return slices.Contains(strings.Split(controllers, ","), "memory")
 }
 
 type limitFinder struct {
@@ -69,15 +57,33 @@ func (f *limitFinder) readLimit(file, label string, unit int64) {
 	}
 }
 
+// controllerDirs returns the directories, of both cgroup versions, in which a controller can limit the process.
+func (f *limitFinder) controllerDirs(controller string) (dirs []string) {
+	for _, line := range f.readLines("/proc/self/cgroup") {
+		switch fields := strings.SplitN(line, ":", 3); { // id, controllers, group
+		case len(fields) < 3:
+		case fields[1] == "":
+			dirs = append(dirs, f.cgroupDirs("cgroup2", controller, fields[2])...)
+		case hasController(fields[1], controller):
+			dirs = append(dirs, f.cgroupDirs("cgroup", controller, fields[2])...)
+		}
+	}
+	return dirs
+}
+
+func hasController(list, controller string) bool {
+	return slices.Contains(strings.Split(list, ","), controller)
+}
+
 // cgroupDirs returns the mounted directories of a cgroup and its ancestors. A container often has
 // its own group mounted as the root. The mount table's format is described in
 // proc_pid_mountinfo(5).
-func (f *limitFinder) cgroupDirs(fsType, group string) (dirs []string) {
+func (f *limitFinder) cgroupDirs(fsType, controller, group string) (dirs []string) {
 	unescape := strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`).Replace
 	for _, line := range f.readLines("/proc/self/mountinfo") {
 		before, after, _ := strings.Cut(line, " - ")
 		mount, system := strings.Fields(before), strings.Fields(after)
-		if len(mount) < 5 || len(system) < 3 || system[0] != fsType || (fsType == "cgroup" && !hasMemory(system[2])) {
+		if len(mount) < 5 || len(system) < 3 || system[0] != fsType || (fsType == "cgroup" && !hasController(system[2], controller)) {
 			continue
 		}
 		root, point := unescape(mount[3]), unescape(mount[4])

@@ -100,6 +100,8 @@ func prepare(s *e2e.Sample, command string) {
 		s.MustRun(writeRules)
 	case "accounts", "accounts show", "accounts drop", "accounts limit", "accounts freeze", "accounts unfreeze", "holds", "holds reserve":
 		s.MustRun(openBook)
+	case "sweep":
+		s.MustRun("scribe pay transfers/1 accounts/bank accounts/shop 100")
 	case "accounts close":
 		s.MustRun(openBook + "; scribe pay transfers/payout wallets/ann wallets/bank 100")
 	case "holds increase", "holds capture", "holds void", "holds list", "holds expire":

@@ -131,7 +131,7 @@ func (c *contract) checkResponse(in *openapi3filter.RequestValidationInput, a *e
 	responses := in.Route.Operation.Responses
 	described := cmp.Or(responses.Status(a.Status), responses.Default()).Value
 	for name := range a.Header { // includes X-Scribe-Ignored, since the walk sends no unknown parameters
-		isOfEveryRoute := name == "X-Scribe-Role" || name == "X-Scribe-Cluster"
+		isOfEveryRoute := slices.Contains([]string{"X-Scribe-Role", "X-Scribe-Cluster", "X-Scribe-Busy"}, name)
 		isDescribed := described.Headers[name] != nil || (isOfEveryRoute && strings.Contains(c.doc.Info.Description, name))
 		if strings.HasPrefix(name, "X-Scribe-") && !isDescribed {
 			c.t.Errorf("%s: %s: %s is not described", a.What, name, a.Header.Get(name))
