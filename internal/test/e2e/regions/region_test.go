@@ -27,6 +27,9 @@ func TestResponsesNameTheirRegion(t *testing.T) {
 		if got := resp.Header.Get("X-Scribe-Region"); got != "us" {
 			t.Errorf("%s: X-Scribe-Region is %q", path, got)
 		}
+		if got := resp.Header.Get("X-Scribe-Role"); got != "" {
+			t.Errorf("%s: X-Scribe-Role is %q, although clients must route by region", path, got)
+		}
 		if took := time.Since(began); took < 80*time.Millisecond {
 			t.Errorf("a link with an 80 ms round trip took %v", took)
 		}
