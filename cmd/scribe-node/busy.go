@@ -1,7 +1,6 @@
 package main
 
 import (
-	"os"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -33,7 +32,7 @@ type busyMeter struct {
 
 func newBusyMeter() *busyMeter {
 	// GOMAXPROCS follows a quota too, but is a whole number and at least 2.
-	cores := min(float64(runtime.GOMAXPROCS(0)), config.FindCPULimit(os.ReadFile))
+	cores := min(float64(runtime.GOMAXPROCS(0)), config.FindCPULimit(config.ReadFile))
 	return &busyMeter{cores: cores, cpuTime: readCPUTime, sampledAt: time.Now(), used: readCPUTime()}
 }
 

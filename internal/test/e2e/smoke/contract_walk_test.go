@@ -403,7 +403,7 @@ func (c *contract) walkAccess() {
 	answer := stateproof.AnswerRequest{Question: &stateproof.Question{Kind: stateproof.AskRange, Stale: true, Limit: 1}}
 	c.send(200, "POST /v1/proof/answer?values=1&ledger_tree=false&"+walkFresh+" "+string(answer.Append(nil)), append(writer, "Content-Type", stateproof.AnswerMediaType)...)
 	entries := stateproof.AnswerRequest{Included: []stateproof.Run{{First: 0, End: 1}}}
-	c.send(200, "POST /v1/proof/answer?values=1&reservations=1 "+string(entries.Append(nil)), append(admin, "Content-Type", stateproof.AnswerMediaType)...)
+	c.send(200, "POST /v1/proof/answer?values=1&reservations=true "+string(entries.Append(nil)), append(admin, "Content-Type", stateproof.AnswerMediaType)...)
 	auditor, err := witness.NewAuditor("acme", rand.Reader)
 	c.check("an auditor's key", err)
 	note, err := auditor.Cosign(string(c.send(200, "GET /checkpoint?current=1", admin...).Body), time.Now())
