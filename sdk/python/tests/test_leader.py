@@ -166,6 +166,27 @@ def test_leader_is_forgotten(pair: Pair, monkeypatch: pytest.MonkeyPatch, change
     assert leader.take_methods() == ["PUT"]
 
 
+@pytest.mark.parametrize("failure", ["hangs", "lost"])
+def test_write_returns_from_a_failed_leader(node: Node, failure: str) -> None:
+    is_over = threading.Event()
+
+    def fail(_: Call) -> None:
+        if failure == "hangs":
+            is_over.wait()
+
+    with ExitStack() as stack:
+        members = [stack.enter_context(Member(node, r)) for r in ("follower", "leader", "leader")]
+        stack.callback(is_over.set)
+        _, leader, replaced = members
+        replaced.cluster = "replaced"
+        client = stack.enter_context(Client([member.url for member in members]))
+        put(client, 6)
+
+        leader.handle = fail
+        put(client, 3)
+        assert set(replaced.take_methods()) == {"probe"}
+
+
 SEARCHING = """
 import os, sys, threading
 from scribe_ledger import Client, _watchdog

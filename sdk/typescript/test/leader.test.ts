@@ -23,10 +23,11 @@ interface Member {
 function connect(options: ClientOptions = {}) {
   const follower: Member = { role: "follower", calls: [] };
   const leader: Member = { role: "leader", calls: [] };
+  const replaced: Member = { role: "leader", cluster: "replaced", calls: [] };
   const pending: Promise<unknown>[] = [];
   const forward: Fetch = async (url, init) => {
     const { hostname, pathname, search } = new URL(url);
-    const member = hostname === "follower.test" ? follower : leader;
+    const member = { "follower.test": follower, "leader.test": leader }[hostname] ?? replaced;
     member.calls.push(pathname.startsWith("/v1/") ? (init.method ?? "GET") : pathname);
     const { authorization, ...sent } = init.headers as Record<string, string>;
     member.hasSeenKey ||= !!authorization;
@@ -39,14 +40,17 @@ function connect(options: ClientOptions = {}) {
     if (member.role) headers.set("x-scribe-role", member.role);
     return new Response(await response.arrayBuffer(), { status: response.status, headers });
   };
-  const client = new Client(["https://follower.test", "https://leader.test"], {
-    ...options,
-    fetch: (url, init) => {
-      const response = forward(url, init);
-      pending.push(response);
-      return response;
+  const client = new Client(
+    ["https://follower.test", "https://leader.test", "https://replaced.test"],
+    {
+      ...options,
+      fetch: (url, init) => {
+        const response = forward(url, init);
+        pending.push(response);
+        return response;
+      },
     },
-  });
+  );
   /** Each write also waits for the search that it has started. */
   const put = async (count: number) => {
     for (let i = 0; i < count; i++) {
@@ -54,7 +58,7 @@ function connect(options: ClientOptions = {}) {
       await Promise.allSettled(pending.splice(0));
     }
   };
-  return { client, follower, leader, put };
+  return { client, follower, leader, replaced, put };
 }
 
 test("the fifth write searches without the access key, and only writes of data move", async () => {
@@ -137,11 +141,12 @@ test.for<[string, Partial<Member>]>([
   ["does not respond", { respond: () => Promise.reject(new TypeError("fetch failed")) }],
   ["limits the rate", { respond: rejecting(429) }],
 ])("the leader is forgotten if it %s", async ([, change]) => {
-  const { leader, put } = connect();
+  const { leader, replaced, put } = connect();
   await put(5);
   Object.assign(leader, change);
   await put(3);
   expect(leader.calls.filter((call) => call === "PUT")).toHaveLength(1);
+  expect(replaced.calls).not.toContain("PUT");
 });
 
 test("no write waits for a search, and close ends it", async () => {

@@ -23,6 +23,7 @@ from ._route import Route
 
 _PROBE_INTERVAL = 1.0  # the silence that causes a probe, and the timeout of the probe
 _VERDICT_TIME = 2.5 * _PROBE_INTERVAL  # A hang is normally detected by then.
+_READER_WAKE_TIME = 0.1
 
 
 class HangError(httpx.TimeoutException):
@@ -66,15 +67,15 @@ class _Flight:
     def attach(self, connection: Any) -> None:
         self._socket = connection
 
-    def abandon(self) -> None:
+    def abandon(self, how: int = socket.SHUT_RDWR) -> None:
         """Wake the thread or task that waits for the connection."""
         self.is_abandoned, connection = True, self._socket
         with suppress(OSError):
             if isinstance(connection, socket.socket):
                 # SSLSocket.shutdown would first turn off encryption for a concurrent write.
-                socket.socket.shutdown(connection, socket.SHUT_RDWR)
+                socket.socket.shutdown(connection, how)
             elif connection:
-                connection.shutdown(socket.SHUT_RDWR)
+                connection.shutdown(how)
 
 
 class Watchdog:
@@ -205,9 +206,17 @@ class Watchdog:
             return
         if (spare := self._find_spare(layer, endpoint)) is not None:
             self._on_hang(endpoint, spare)
-            for flight in self._flights.copy():
-                if flight.endpoint == endpoint:
-                    flight.abandon()
+            self._abandon([f for f in self._flights.copy() if f.endpoint == endpoint])
+
+    def _abandon(self, flights: list[_Flight]) -> None:
+        # A TLS reader answers the end of its input with an alert. If it cannot write that, OpenSSL
+        # keeps the error, and fails the thread's next read from any other connection. Only the
+        # requests that are still being written therefore lose that direction too.
+        for flight in flights:
+            flight.abandon(socket.SHUT_RD)
+        time.sleep(_READER_WAKE_TIME)
+        for flight in flights:
+            flight.abandon()
 
     def _find_spare(self, layer: BlockingIO, endpoint: int) -> int | None:
         """Probe the other endpoints concurrently, and return the first that responds."""

@@ -274,14 +274,15 @@ export class Transport {
     let checkpointDueMs: number | undefined; // The end of the wait for a ledger's first checkpoint.
     const isRouted = context.endpoint === undefined;
     const leader = isRouted && startsAtLeader(request) ? this.findLeader() : undefined;
+    const order = this.orderEndpoints(leader);
     // An endpoint that was named, or chosen for being the leader, does not attract other calls.
     const prefer = (at: number) => {
       if (isRouted && at !== leader) this.preferred = at;
     };
     try {
-      for (let attempt = 0, unsigned = 0, first = leader ?? this.preferred; ; attempt++) {
+      for (let attempt = 0, unsigned = 0; ; attempt++) {
         signal?.throwIfAborted();
-        const at = context.endpoint ?? again.shift() ?? (first + attempt) % length;
+        const at = context.endpoint ?? again.shift() ?? order[attempt % length];
         const guard = request.isProven && this.suspects.has(at) ? this.guard : undefined;
         const obstacle = guard && (await this.suspects.clear(guard, at, context));
         if (request.isOnlyCheck && !obstacle) {
@@ -382,6 +383,15 @@ export class Transport {
         ? forgottenOutcome(key, error)
         : new OutcomeUnknownError(key, error);
     }
+  }
+
+  /**
+   * Returns the indexes of a round. The usual order follows a leader that has failed, because the
+   * endpoint after that leader may belong to a cluster that a restore has replaced.
+   */
+  private orderEndpoints(leader: number | undefined): number[] {
+    const usual = this.endpoints.map((_, i) => (this.preferred + i) % this.endpoints.length);
+    return leader === undefined ? usual : [leader, ...usual.filter((at) => at !== leader)];
   }
 
   /** Returns the index of the endpoint at which a write of data starts. It may start a search. */
