@@ -1,1 +1,0 @@
-import{a as o,b as s,c as r}from"./chunk-FUMVUMRR.js";import"./chunk-KGSNP2CF.js";import"./chunk-CWNBT4XT.js";import"./chunk-LAT46SYB.js";import"./chunk-J3AOLGX7.js";export{o as SIGNER_NAMES,r as formatReceipt,s as loadKeys};
