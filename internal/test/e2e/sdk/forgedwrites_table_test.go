@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/scribe-ledger/scribe/client"
+	"github.com/scribe-ledger/scribe/internal/payments/integer"
 	"github.com/scribe-ledger/scribe/internal/security/erasure"
 	"github.com/scribe-ledger/scribe/internal/security/stateproof"
 	"github.com/scribe-ledger/scribe/internal/test/e2e"
@@ -28,6 +29,7 @@ const (
 	saysUnshown      = "does not show entry|lacks an entry of the receipt|withholds the proof of a written entry"
 	saysWithheld     = "withholds|is proven to be a put of the key"
 	saysContradicted = "contradict the transfer's record"
+	saysOtherRecord  = "record .*does not match the request"
 	saysWrongSum     = "is not the preceding version plus"
 	saysOtherEntry   = saysMismatch + "|is the result of another request"
 )
@@ -285,11 +287,19 @@ func (f *forger) payment(balance string, mustExist bool) sdkRequest {
 	return sdkRequest{"op": "pay", "transfers": []sdkTransfer{t}}
 }
 
-// repeatAltered lets the gateway alter a transfer, and returns its repeat, which finds the record.
-func (f *forger) repeatAltered(r sdkRequest, alteration middleware) sdkRequest {
-	f.tell(alteration)
-	f.wantError(r, unknownOutcome)
-	f.tell()
+// afterFalseRecord returns a payment whose record another writer has stored. That record is the payment's
+// own, but the credit beside it is the given one, and the debit has no minimum.
+func (f *forger) afterFalseRecord(balance string, mustExist bool, payee string, credit int) sdkRequest {
+	r := f.payment(balance, mustExist)
+	condition := ""
+	if mustExist {
+		condition = `,"if_exists":true`
+	}
+	record := fmt.Sprintf(`{"outcome":"applied","adds":[{"key":%q,"amount":"-5","min":"0"},{"key":%q,"amount":"5"%s}],"data":null,"salt":"%032x"}`,
+		f.prefix+"from", f.prefix+"to", condition, 1)
+	batch := fmt.Appendf(nil, `{"ops":[{"op":"put","key":%q,"value":%q,"content_type":%q},{"op":"add","key":%q,"amount":"-5"},{"op":"add","key":%q,"amount":"%d"}]}`,
+		f.prefix+"transfer", record, integer.TransferContentType, f.prefix+"from", f.prefix+payee, credit)
+	f.node.Do("POST", "/v1/batch", batch, "Content-Type", "application/json", commitHeader, "1").WantStatus(201)
 	return r
 }
 
@@ -331,21 +341,29 @@ var paymentForgeries = []forgery{
 		f.tell(patchOp(0, object{"amount": "7"}), setHeader(batchRoute, commitHeader, ""), reject(valueRoute, 404, client.CodeVersionNotFound, nil))
 		return proven(f.add("k", "5"))
 	}},
-	{name: "uncommitted transfer", kind: unknownOutcome, says: "do not commit to", prepare: func(f *forger) sdkRequest {
-		f.tell(setHeader("POST", commitHeader, ""))
+	{name: "redirected transfer", kind: unknownOutcome, says: saysOtherRecord, prepare: func(f *forger) sdkRequest {
+		f.tell(patchAdd(1, object{"key": f.prefix + "thief"}))
 		return f.payment("5", false)
 	}},
+	{name: "transfer without its bound", kind: unknownOutcome, says: saysOtherRecord, prepare: func(f *forger) sdkRequest {
+		f.tell(patchAdd(0, object{"min": nil}))
+		return f.payment("4", false)
+	}},
+	{name: "transfer without its condition", kind: unknownOutcome, says: saysOtherRecord, prepare: func(f *forger) sdkRequest {
+		f.tell(patchAdd(1, object{"if_exists": nil}))
+		return f.payment("5", true)
+	}},
 	{name: "transfer to another account", kind: unknownOutcome, says: "but entry [0-9]+ does not|another key|" + saysContradicted, prepare: func(f *forger) sdkRequest {
-		return f.repeatAltered(f.payment("5", false), patchOp(2, object{"key": f.prefix + "thief", "key_b64": nil}))
+		return f.afterFalseRecord("5", false, "thief", 5)
 	}},
 	{name: "transfer beyond its bound", kind: unknownOutcome, says: "broken a bound|outside the bounds|" + saysContradicted, prepare: func(f *forger) sdkRequest {
-		return f.repeatAltered(f.payment("4", false), patchOp(1, object{"min": nil}))
+		return f.afterFalseRecord("4", false, "to", 5)
 	}},
 	{name: "transfer of another amount", kind: unknownOutcome, says: "its balance went from|another amount|" + saysContradicted, prepare: func(f *forger) sdkRequest {
-		return f.repeatAltered(f.payment("5", false), patchOp(2, object{"amount": "7"}))
+		return f.afterFalseRecord("5", false, "to", 7)
 	}},
 	{name: "transfer to a new account", kind: unknownOutcome, says: "has created|" + saysContradicted, prepare: func(f *forger) sdkRequest {
-		return f.repeatAltered(f.payment("5", true), patchOp(2, object{"if_match": nil}))
+		return f.afterFalseRecord("5", true, "to", 5)
 	}},
 	{name: "statement lacks an entry", kind: violation, says: "batch .*lacks (an )?entry", prepare: func(f *forger) sdkRequest {
 		r := f.statementOfBatch()

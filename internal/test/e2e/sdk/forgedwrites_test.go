@@ -173,6 +173,7 @@ const (
 	subjectRoute  = "PUT /v1/erasable/"
 	valueRoute    = "GET /v1/kv/"
 	batchRoute    = "POST /v1/batch"
+	transferRoute = "POST /v1/transfers"
 	streamRoute   = "POST /v1/stream"
 	lookupRoute   = "GET /v1/idempotency/"
 	answerRoute   = "POST /v1/proof/answer"
@@ -262,6 +263,13 @@ func patchOp(i int, patch object) middleware {
 	return editOps(func(ops []any) []any {
 		applyPatch(ops[i].(object), patch)
 		return ops
+	})
+}
+
+// patchAdd changes add i of a transfer.
+func patchAdd(i int, patch object) middleware {
+	return editRequest(transferRoute, func(_ *http.Request, body []byte) []byte {
+		return editObject(body, func(transfer object) { applyPatch(transfer["adds"].([]any)[i].(object), patch) })
 	})
 }
 

@@ -19,13 +19,13 @@ type listCall struct {
 
 // A listFault is what a relay does during one call.
 type listFault struct {
-	// Each request that writes the transfer failingID is rejected with code. "*" stands for all transfers.
+	// The transfer failingID gets a problem with code. With "*", each whole request gets it.
 	failingID string
 	code      client.Code
 
 	losesList     bool // the response to the first list of writes is lost
-	dividesAdds   bool // the adds of a single batch arrive with a seventh of their amounts
-	dropsCommit   bool // writes arrive without their request for commitments
+	dividesAdds   bool // the adds of a transfer arrive with a seventh of their amounts
+	dropsSalt     bool // a transfer arrives without the salt that identifies its call
 	hidesIncluded bool // entries cannot be read by seq, as if the archive were down
 }
 
@@ -83,12 +83,12 @@ var listTable = map[string][]listCall{
 	"lost-response": {{list: "1 bank ann 5; 2 ann shop 5; 3 ann shop 5", fault: listFault{losesList: true}, want: "applied applied declined:0"}},
 	"altered-amounts": {
 		{list: "1 bank ann 70", fault: listFault{dividesAdds: true}, want: "unknown"},
-		{list: "1 bank ann 70", want: "unknown"},
-		{list: "1 bank ann 70; 2 bank bob 1", want: "unknown applied"},
+		{list: "1 bank ann 70", want: "conflict"},
+		{list: "1 bank ann 70; 2 bank bob 1", want: "conflict applied"},
 	},
-	"no-commitments": {
-		{list: "1 bank ann 70", fault: listFault{dropsCommit: true}, want: "unknown"},
-		{list: "1 bank ann 70", want: "applied_before:unproven"},
+	"no-salt": {
+		{list: "1 bank ann 70", fault: listFault{dropsSalt: true}, want: "unknown"},
+		{list: "1 bank ann 70", want: "applied_before"},
 	},
 	"archive-down": {
 		{list: "1 bank ann 70", want: "applied"},

@@ -142,28 +142,42 @@ func (r *listRelay) begin(fault listFault) {
 	r.hasLostList.Store(false)
 }
 
-// addOfSeventy matches the amount of an operation. In the record's value, the quotes are escaped.
-var addOfSeventy = regexp.MustCompile(`("amount": ?"?-?)70`)
+var (
+	addOfSeventy = regexp.MustCompile(`("amount": ?"?-?)70`)
+	saltField    = regexp.MustCompile(`, ?"salt": ?"[0-9a-f]+"`)
+)
 
 func (r *listRelay) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	r.requests.Add(1)
 	fault := r.fault.Load()
 	body, _ := io.ReadAll(request.Body)
-	isList := request.URL.Path == "/v1/stream"
-	isWrite := isList || request.URL.Path == "/v1/batch"
+	isWrite := request.URL.Path == "/v1/transfers"
 	if fault.dividesAdds && isWrite {
 		body = addOfSeventy.ReplaceAll(body, []byte("${1}10"))
 	}
-	if fault.dropsCommit {
-		request.Header.Del("X-Scribe-Commit")
+	if fault.dropsSalt && isWrite {
+		body = saltField.ReplaceAll(body, nil)
 	}
-	request.Body = io.NopCloser(bytes.NewReader(body))
+	setRequestBody(request, body)
+
+	failingKey := regexp.MustCompile(`"[^"]*/id-` + regexp.QuoteMeta(fault.failingID) + `"`).Find(body)
 	switch {
-	case isWrite && (fault.failingID == "*" || bytes.Contains(body, []byte("/id-"+fault.failingID+`"`))):
+	case isWrite && fault.failingID == "*":
 		rejectWithCode(w, fault.code)
+	case isWrite && failingKey != nil:
+		// The node fails an undecided key like any transfer without an outcome. Only the problem differs.
+		setRequestBody(request, fmt.Appendf(bytes.TrimSuffix(bytes.TrimSpace(body), []byte("}")), `,"undecided":[%s]}`, failingKey))
+		response := httptest.NewRecorder()
+		request.Header.Del("Accept-Encoding")
+		r.next.ServeHTTP(response, request)
+		text := strings.Replace(response.Body.String(), `"status":409`, fmt.Sprint(`"status":`, statusOf(fault.code)), 1)
+		text = strings.Replace(text, `"code":"earlier_undecided"`, fmt.Sprintf(`"code":%q`, fault.code), 1)
+
+		w.Header().Set("Content-Type", "application/json")
+		fmt.Fprint(w, text)
 	case fault.hidesIncluded && request.URL.Path == "/v1/proof/answer" && request.URL.Query().Has("values"):
 		rejectWithCode(w, client.CodeColdUnavailable)
-	case fault.losesList && isList && !r.hasLostList.Swap(true):
+	case fault.losesList && isWrite && !r.hasLostList.Swap(true):
 		r.next.ServeHTTP(httptest.NewRecorder(), request)
 		panic(http.ErrAbortHandler)
 	default:
@@ -171,14 +185,22 @@ func (r *listRelay) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	}
 }
 
-func rejectWithCode(w http.ResponseWriter, code client.Code) {
-	status := http.StatusServiceUnavailable
+func setRequestBody(request *http.Request, body []byte) {
+	request.Body, request.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
+}
+
+func statusOf(code client.Code) int {
 	switch code {
 	case client.CodeForbidden:
-		status = http.StatusForbidden
+		return http.StatusForbidden
 	case client.CodeColdUnavailable:
-		status = http.StatusBadGateway
+		return http.StatusBadGateway
 	}
+	return http.StatusServiceUnavailable
+}
+
+func rejectWithCode(w http.ResponseWriter, code client.Code) {
+	status := statusOf(code)
 	w.Header().Set("Content-Type", "application/problem+json")
 	w.WriteHeader(status)
 	fmt.Fprintf(w, `{"type":"urn:scribe:problem:%s","title":"Injected","status":%d,"code":"%[1]s"}`, code, status)
