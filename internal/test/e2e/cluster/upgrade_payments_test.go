@@ -82,7 +82,7 @@ func TestPaymentsThroughAnUpgrade(t *testing.T) {
 		newer.payRound(stage+"-older", "applied_before")
 		newer.payRound(stage+"-newer", "applied")
 		older.payRound(stage+"-newer", "applied_before")
-		older.want("ok", "audit --verifier-key ledger.pub")
+		older.want("all holds", "audit --verifier-key ledger.pub")
 	}
 	payWithBoth("unconfirmed")
 	first.CLI(0, "upgrade", "confirm")
