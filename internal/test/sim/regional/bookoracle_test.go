@@ -131,12 +131,13 @@ func (b *bookOracle) replayBalance(e *journal.Entry) error {
 	}
 
 	change, keepsTerms := balance-b.balances[key], maps.Equal(b.terms[key], termsIn(e.ContentType))
+	wasClosed := b.terms[key]["state"] == "closed"
 	b.balances[key], b.terms[key] = balance, termsIn(e.ContentType)
 	switch {
 	case !b.hasRules:
 		return nil
 	case len(b.expected) == 0 && change == 0 && b.isDecided:
-		return b.replayTerms(key)
+		return b.replayTerms(key, wasClosed)
 	case len(b.expected) == 0 && change == 0 && keepsTerms:
 		return nil
 	case len(b.expected) == 0:
@@ -169,9 +170,10 @@ func termsIn(contentType string) map[string]string {
 	return found
 }
 
-func (b *bookOracle) replayTerms(key string) error {
+func (b *bookOracle) replayTerms(key string, wasClosed bool) error {
 	b.counts.add(changedTerms)
-	if b.terms[key]["state"] != "closed" {
+	// An account that was closed already can have received money while its book was dropped.
+	if wasClosed || b.terms[key]["state"] != "closed" {
 		return nil
 	}
 
